@@ -1,9 +1,9 @@
 import { QuorumConfig } from "../../src/core/quorum/quorumConfig.ts";
 import { MajorityQuorum } from "../../src/core/quorum/quorumVerifier.ts";
-import type { Role } from "../../src/core/server/role.ts";
+import type { LeaderRole } from "../../src/core/server/role.ts";
 
 /** Of a leader that decides alone. */
-export function leaderRole(epochZxid = 1n << 32n): Role {
+export function leaderRole(epochZxid = 1n << 32n): LeaderRole {
   const nothing = (): void => undefined;
   const learners = { proposed: nothing, committed: nothing, exhausted: nothing, reconfiguring: nothing };
   const config = QuorumConfig.fromEntries([["server.1", "127.0.0.1:1:2"]]);
@@ -15,5 +15,6 @@ export function leaderRole(epochZxid = 1n << 32n): Role {
     epochZxid,
     learners,
     ensemble,
+    proofs: { ask: () => 0, proven: 0 },
   };
 }

@@ -66,7 +66,7 @@ export class ObserverMasterRole {
         committedConfig: () => this.#config.committed,
         lastSeenConfig: () => this.#config.lastSeen,
         toLeader: (packet) => learner.send(packet),
-        awaitSync: (answer) => server.learnerWrites?.awaitSync(answer),
+        awaitSync: (answer) => server.learnerWrites?.syncs.await(answer),
         isSession: (sessionId) => server.timeouts.has(sessionId),
         movedAway: (sessionId) => {
           const connection = server.learnerSessions?.get(sessionId)?.connection ?? null;

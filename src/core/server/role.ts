@@ -18,6 +18,16 @@ export interface LeaderRole {
   readonly epochZxid: bigint;
   readonly learners: BroadcastListener;
   readonly ensemble: Ensemble;
+  /** The leader calls `FreshReads.proved` when more is proven. */
+  readonly proofs: Proofs;
+}
+
+/** Finds out that this server's tree has every write that was acknowledged before some moment. */
+export interface Proofs {
+  /** Returns a ticket for the present moment. Tickets count from 1. */
+  ask(): number;
+  /** The newest ticket that is proven, like all before it; 0 at first. It may grow during `ask`. */
+  readonly proven: number;
 }
 
 /**

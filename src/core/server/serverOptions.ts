@@ -52,6 +52,8 @@ export interface ServerOptions {
   readonly slowRequestMs?: number;
   /** Whether members of an ensemble check ACLs before the leader gets a write. Missing means no. */
   readonly enableEagerAclCheck?: boolean;
+  /** Whether members of an ensemble answer each read as if a sync came before it. Missing means no. */
+  readonly linearizableReads?: boolean;
   /** The audit log. Null or missing if it is off. */
   readonly auditLog?: AuditLog | null;
   /** Who listens to the server. Missing if nobody ever does. */

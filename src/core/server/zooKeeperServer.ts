@@ -12,6 +12,7 @@ import { DigestCheck } from "./upkeep/digestCheck.ts";
 import { UnknownSessions } from "./upkeep/unknownSessions.ts";
 import { EagerAclWrites } from "./pipeline/eagerAclWrites.ts";
 import type { Effects } from "./effects.ts";
+import { FreshReads } from "./pipeline/freshReads.ts";
 import { LearnerWrites } from "./pipeline/learnerWrites.ts";
 import { LocalSessionRequests } from "./pipeline/localSessionRequests.ts";
 import type { MemoryState } from "./clients/memoryRoom.ts";
@@ -23,6 +24,7 @@ import { SampledRequests } from "./pipeline/sampledRequests.ts";
 import type { ServerOptions } from "./serverOptions.ts";
 import type { RecoveredState } from "./serverState.ts";
 import { SessionEnds } from "./pipeline/sessionEnds.ts";
+import { SharedSyncs } from "./pipeline/sharedSyncs.ts";
 import { WritePath } from "./pipeline/writePath.ts";
 import { LeaderWrites } from "./pipeline/leaderWrites.ts";
 
@@ -42,6 +44,8 @@ const expiriesPerTickMax = 250;
 export class ZooKeeperServer extends ServedClients {
   readonly connects: Connects;
   readonly reads: ReadRequests;
+  /** Null unless this server leads or learns. */
+  readonly freshReads: FreshReads | null;
   readonly writePath: WritePath;
   /** Null on a learner, and on a read-only server. */
   readonly leaderWrites: LeaderWrites | null;
@@ -78,13 +82,19 @@ export class ZooKeeperServer extends ServedClients {
     this.writePath = new WritePath(this, commits);
     this.leaderWrites =
       this.learnerSessions === null ? new LeaderWrites(this, reads, local, this.writePath, ends) : null;
-    this.learnerWrites =
-      role.kind === "learner" ? new LearnerWrites(this, reads, local, role.leader, commits) : null;
+    if (role.kind === "learner") {
+      const syncs = new SharedSyncs(role.leader, () => this.freshReads?.proved());
+      this.learnerWrites = new LearnerWrites(this, reads, local, role.leader, commits, syncs);
+      this.freshReads = new FreshReads(this, reads, syncs);
+    } else {
+      this.learnerWrites = null;
+      this.freshReads = role.kind === "leader" ? new FreshReads(this, reads, role.proofs) : null;
+    }
     const writes = this.leaderWrites ?? this.learnerWrites ?? new ReadOnlyWrites(this);
     const isEager =
       options.enableEagerAclCheck === true && (role.kind === "leader" || role.kind === "learner");
     const checked = isEager ? new EagerAclWrites(this, reads, writes, local) : writes;
-    this.#dispatch = new RequestDispatch(this, reads, checked, local);
+    this.#dispatch = new RequestDispatch(this, reads, this.freshReads, checked, local);
     this.#samples = new SampledRequests(this, this.#dispatch);
     this.connects = new Connects(this, local, writes, random);
 

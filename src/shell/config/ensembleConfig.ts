@@ -57,6 +57,8 @@ export interface EnsembleConfig {
   readonly concurrentSyncsMax: { readonly SNAP: number; readonly DIFF: number };
   /** A leader measures the ACKs of every n-th zxid (`ack_latency`). 0 or less turns that off. */
   readonly ackLoggingFrequency: number;
+  /** Whether each read shows every write that was acknowledged before it, as after a sync. */
+  readonly linearizableReads: boolean;
   readonly notificationIntervalMsMin: number;
   readonly notificationIntervalMsMax: number;
   readonly observerDelayMs: number;
@@ -141,6 +143,7 @@ export function buildEnsemble(
       DIFF: atLeast(settings, "leader.maxConcurrentDiffSyncs", 100, 1),
     },
     ackLoggingFrequency: settings.int("leader.ackLoggingFrequency"),
+    linearizableReads: settings.boolean("zabra.linearizableReads"),
     notificationIntervalMsMin: settings.int("fastleader.minNotificationInterval"),
     notificationIntervalMsMax: settings.int("fastleader.maxNotificationInterval"),
     tls,

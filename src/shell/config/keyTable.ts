@@ -374,6 +374,7 @@ export const OWN_ROWS: readonly KeyRow[] = [
   ["request.warningthresholdms", "prop", "1000", "H", "int"],
   ["zabra.console", "prop", "false", "H", "boolean"],
   ["zabra.consoles", "prop", "none", "H", "list"],
+  ["zabra.linearizableReads", "prop", "false", "H", "boolean"],
   // Those of Apache's next minor version.
   ["metricsProvider.httpsPort", "cfg", "none", "H", "port"],
   ["metricsProvider.ssl.keyStore.location", "cfg", "none", "H", "path"],

@@ -62,6 +62,7 @@ export function coreOptions(
     containerMaxNeverUsedMs: containers.maxNeverUsedIntervalMs,
     outboundBytesMax,
     ackLoggingFrequency: config.ensemble?.ackLoggingFrequency ?? 0,
+    linearizableReads: config.ensemble?.linearizableReads ?? false,
     enableEagerAclCheck: config.auth.enableEagerAclCheck,
     slowRequestMs: config.misc.slowRequestMs > 0 ? config.misc.slowRequestMs : Infinity,
     prep: {

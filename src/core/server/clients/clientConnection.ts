@@ -13,7 +13,7 @@ import { WaitingRequests } from "./waitingRequests.ts";
 /** The phase of a connection. Frames are only accepted in "new" (the ConnectRequest) and "open". */
 export type ConnectionPhase = "new" | "connecting" | "open" | "closing" | "closed";
 
-/** A request that waits until the earlier writes of its own session are committed. */
+/** A request that waits until the earlier writes of its own session are committed, or for a proof. */
 export class HeldRequest {
   /**
    * Distinguishes it from a write in flight. Each write checks this three times, and `instanceof` would cost
@@ -31,6 +31,8 @@ export class HeldRequest {
   readonly largeBytes: number;
   /** If not 0, the request is not carried out: this error is the reply, sent in its turn. */
   readonly err: number;
+  /** The ticket of `Proofs` that it waits for; 0 if it needs none. */
+  ticket = 0;
 
   constructor(
     xid: number,

@@ -6,6 +6,7 @@ import type { ClientConnection } from "../clients/clientConnection.ts";
 import type { Commits } from "./commits.ts";
 import type { LeaderLink } from "../role.ts";
 import { Proposal } from "./proposal.ts";
+import type { SharedSyncs } from "./sharedSyncs.ts";
 import type { Writes } from "./writes.ts";
 import type { ServedClients } from "../clients/servedClients.ts";
 import type { LocalSessionRequests } from "./localSessionRequests.ts";
@@ -18,14 +19,13 @@ import type { ReadRequests } from "./readRequests.ts";
  * the same way.
  */
 export class LearnerWrites implements Writes {
+  readonly syncs: SharedSyncs;
   readonly #server: ServedClients;
   readonly #reads: ReadRequests;
   readonly #localRequests: LocalSessionRequests | null;
   readonly #leader: LeaderLink;
   readonly #commits: Commits;
   readonly #reader = new JuteReader(new Uint8Array(0));
-  /** What to do for each sync that the leader has not answered yet, oldest first. */
-  readonly #syncs: (() => void)[] = [];
 
   constructor(
     server: ServedClients,
@@ -33,7 +33,9 @@ export class LearnerWrites implements Writes {
     localRequests: LocalSessionRequests | null,
     leader: LeaderLink,
     commits: Commits,
+    syncs: SharedSyncs,
   ) {
+    this.syncs = syncs;
     this.#server = server;
     this.#reads = reads;
     this.#localRequests = localRequests;
@@ -52,6 +54,7 @@ export class LearnerWrites implements Writes {
   ): void {
     const { session, sessionId, authIds } = connection;
     const { account } = this.#server;
+    if (connection.heldCount > 0) this.syncs.sendNow();
     account.asked(connection, xid, type, reader, true);
     const body = reader.readBytes(reader.remaining);
     const waiting = Proposal.forwarded(sessionId, xid, type, connection, receivedMs, largeBytes);
@@ -60,7 +63,7 @@ export class LearnerWrites implements Writes {
     account.forwarded(waiting);
     if (type === OpCode.sync) {
       const kept = copyOf(body);
-      this.#syncs.push(() => this.#answerSync(connection, waiting, kept));
+      this.syncs.await(() => this.#answerSync(connection, waiting, kept));
     }
     if (type === OpCode.closeSession) {
       connection.phase = "closing";
@@ -73,6 +76,7 @@ export class LearnerWrites implements Writes {
     const { clock, outstanding, account } = this.#server;
     account.received(false);
     if (connection !== null) {
+      if (connection.heldCount > 0) this.syncs.sendNow();
       outstanding.inProcess++;
       const waiting = Proposal.forwarded(sessionId, 0, type, connection, clock.monotonicMs, 0);
       account.forwarded(waiting);
@@ -98,19 +102,6 @@ export class LearnerWrites implements Writes {
     }
     const now = this.#server.clock.monotonicMs;
     this.#commits.commit(new Proposal(zxid, time, clientId, cxid, op, op.type, null, now, 0));
-  }
-
-  /** The leader has answered the oldest sync: everything proposed before it is committed. */
-  synced(): void {
-    this.#syncs.shift()?.();
-  }
-
-  /**
-   * Registers a sync that an observer has sent through this follower. The leader answers syncs in the order
-   * in which they were sent.
-   */
-  awaitSync(answer: () => void): void {
-    this.#syncs.push(answer);
   }
 
   #answerSync(connection: ClientConnection, blocker: Proposal, body: Uint8Array): void {

@@ -26,6 +26,8 @@ interface Setting {
 /** Answers reads from the applied tree: at once, or after the earlier writes of the same connection. */
 export class ReadRequests {
   readonly long = new LongReads();
+  /** Held requests with a later ticket wait. `FreshReads` sets it. */
+  provenTicket = 0;
   readonly #server: ServedClients;
   readonly #localRequests: LocalSessionRequests | null;
   readonly #replies: ReadReplies;
@@ -151,12 +153,14 @@ export class ReadRequests {
     });
   }
 
-  /** Answers the held requests of this connection up to its next write. */
+  /** Answers the held requests of this connection up to its next write, or to one without its proof. */
   drain(connection: ClientConnection): void {
     for (let next = connection.peek(); next?.isHeld === true; next = connection.peek()) {
+      if (next.ticket > this.provenTicket) break;
       connection.dequeue();
       next.open(this.#heldReader);
-      this.#server.account.slow.waited(connection, next.type, this.#heldReader, next.receivedMs, "queue");
+      const phase = next.ticket === 0 ? "queue" : "quorum";
+      this.#server.account.slow.waited(connection, next.type, this.#heldReader, next.receivedMs, phase);
       if (next.err !== 0) this.#refuse(connection, next);
       else this.read(connection, next.xid, next.type, this.#heldReader, next.receivedMs, next.largeBytes);
     }

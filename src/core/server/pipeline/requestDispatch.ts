@@ -9,6 +9,7 @@ import { Slab } from "../../copyBytes.ts";
 import { AuthRequests } from "./authRequests.ts";
 import { HeldRequest, type ClientConnection } from "../clients/clientConnection.ts";
 import type { ServedClients } from "../clients/servedClients.ts";
+import type { FreshReads } from "./freshReads.ts";
 import type { LocalSessionRequests } from "./localSessionRequests.ts";
 import type { ReadRequests } from "./readRequests.ts";
 import type { Writes } from "./writes.ts";
@@ -24,6 +25,8 @@ export function requestKind(type: number): RequestKind {
 export class RequestDispatch {
   readonly #server: ServedClients;
   readonly #reads: ReadRequests;
+  /** Null unless this server leads or learns. */
+  readonly #fresh: FreshReads | null;
   readonly #writes: Writes;
   readonly #localRequests: LocalSessionRequests | null;
   readonly #auth: AuthRequests;
@@ -33,11 +36,13 @@ export class RequestDispatch {
   constructor(
     server: ServedClients,
     reads: ReadRequests,
+    fresh: FreshReads | null,
     writes: Writes,
     localRequests: LocalSessionRequests | null,
   ) {
     this.#server = server;
     this.#reads = reads;
+    this.#fresh = fresh;
     this.#writes = writes;
     this.#localRequests = localRequests;
     this.#auth = new AuthRequests(server);
@@ -69,6 +74,8 @@ export class RequestDispatch {
     account.received(false);
     if (this.#goesToWrites(connection, type))
       writes.write(connection, xid, type, reader, clock.monotonicMs, largeBytes);
+    else if (this.#fresh?.covers(type) === true)
+      this.#fresh.hold(connection, this.#hold(xid, type, reader, bytes, end, largeBytes));
     else if (connection.waitingCount > 0)
       connection.enqueue(this.#hold(xid, type, reader, bytes, end, largeBytes));
     else if (reads.long.mustWait(type)) {
@@ -128,6 +135,7 @@ export class RequestDispatch {
       held.open(reader);
       return this.#writes.write(connection, xid, type, reader, receivedMs, largeBytes);
     }
+    if (this.#fresh?.covers(type) === true) return this.#fresh.hold(connection, held);
     connection.enqueue(held);
     reads.drain(connection);
   }

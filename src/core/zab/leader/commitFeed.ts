@@ -51,6 +51,11 @@ export class CommitFeed {
     return this.#lastProposed;
   }
 
+  /** The zxid of the newest commit that the learners were told, or the beginning of the epoch. */
+  get lastCommitted(): bigint {
+    return this.#lastCommitted;
+  }
+
   /** The ensemble is established. The first proposal follows `epochZxid`. */
   begin(epochZxid: bigint): void {
     this.#lastProposed = epochZxid;
@@ -144,17 +149,5 @@ export class CommitFeed {
       if (learner.isParticipant) this.#learners.send(learner, toParticipants, zxid, participantData);
       else this.#learners.send(learner, toObservers, zxid, observerData);
     }
-  }
-
-  /**
-   * Asks the learners for a sign of life. Before the ensemble is established, only learners in sync are
-   * asked. They wait for the quorum, which may take as long as a voter's snapshot, and would give up this
-   * server otherwise. DIFFERS: Apache's leader gives up after initLimit.
-   */
-  ping(): void {
-    const isServing = this.#server() !== null;
-    for (const learner of this.#learners)
-      if (isServing ? learner.isForwarding : learner.phase === "synced")
-        this.#learners.send(learner, PacketType.PING, this.#lastProposed, null);
   }
 }

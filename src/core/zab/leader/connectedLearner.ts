@@ -68,6 +68,38 @@ export class LearnerTraffic {
   }
 }
 
+/** Pairs the PINGs that a learner gets after UPTODATE with its answers, which come in the same order. */
+export class LearnerPings {
+  /** The newest ticket of `QuorumPings` after which it has answered a PING. */
+  provenTicket = 0;
+  #unanswered = 0;
+  /** Number of answers that must come until that of the awaited PING is there; 0 if none is awaited. */
+  #untilAwaited = 0;
+  #awaitedTicket = 0;
+
+  get isAwaited(): boolean {
+    return this.#untilAwaited > 0;
+  }
+
+  sent(): void {
+    this.#unanswered++;
+  }
+
+  /** The answer to the last PING will prove `ticket`. */
+  awaitLast(ticket: number): void {
+    this.#untilAwaited = this.#unanswered;
+    this.#awaitedTicket = ticket;
+  }
+
+  /** Counts an answer. Returns whether it is the awaited one. */
+  answered(): boolean {
+    if (this.#unanswered > 0) this.#unanswered--;
+    if (this.#untilAwaited === 0 || --this.#untilAwaited > 0) return false;
+    this.provenTicket = this.#awaitedTicket;
+    return true;
+  }
+}
+
 /** A learner's connection to this server, which leads or is an observer master. */
 export class ConnectedLearner {
   /** The remote address, for messages. */
@@ -78,6 +110,7 @@ export class ConnectedLearner {
    */
   readonly out = new JuteWriter(4096);
   readonly queue = new LearnerQueue();
+  readonly pings = new LearnerPings();
   /** Number of bytes that were taken from `out` and are being sent in pieces. */
   streamedBytes = 0;
   /** Belongs to the shell; the core never reads it. */

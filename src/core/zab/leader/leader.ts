@@ -19,6 +19,7 @@ import { LearnerCatchUp, type CatchUpSource } from "./learnerCatchUp.ts";
 import { leadingContact } from "./leadingContact.ts";
 import { LearnerRequests } from "./learnerRequests.ts";
 import { LearnerConnections, type LearnersNetwork } from "./learnerConnections.ts";
+import { QuorumPings, type PingingLeader } from "./quorumPings.ts";
 import { Reconfigurations, type LeaderConfigs } from "./reconfigurations.ts";
 import type { LearnersOptions } from "./learnersOptions.ts";
 
@@ -55,6 +56,7 @@ export interface LeaderNetwork extends LearnersNetwork {
  *
  *     learners -> agreement, catchUp (until a learner is in sync) -> feed (proposals, ACKs, commits)
  *                                                                 -> requests (of the learners' clients)
+ *                                                                 -> pings (whether it still leads)
  */
 export class Leader {
   readonly learners: LearnerConnections;
@@ -65,6 +67,7 @@ export class Leader {
   readonly #nowMs: () => number;
   readonly #reconfigurations: Reconfigurations;
   readonly #feed: CommitFeed;
+  readonly #pings: QuorumPings;
   readonly #requests: LearnerRequests;
   readonly #catchUp: LearnerCatchUp;
   readonly #agreement: EpochAgreement;
@@ -92,7 +95,10 @@ export class Leader {
     this.learners = new LearnerConnections(setup, network, owner, nowMs, {
       take: (learner, packet) => this.#take(learner, packet),
       gone: (learner, phase) => this.#gone(learner, phase),
-      serves: () => owner.learnerServes(),
+      serves: () => {
+        this.#pings.goOn();
+        owner.learnerServes();
+      },
     });
     const { sid, votersMin, configs } = setup;
     const voters = {
@@ -101,7 +107,8 @@ export class Leader {
     };
     this.#reconfigurations = new Reconfigurations(sid, votersMin, configs, voters, owner);
     this.#feed = new CommitFeed(setup, this.learners, this.#reconfigurations, server, nowMs);
-    this.#requests = new LearnerRequests(owner, this.learners, this.#feed, server);
+    this.#pings = new QuorumPings(this.#pingingLeader(), this.learners);
+    this.#requests = new LearnerRequests(owner, this.learners, this.#feed, this.#pings, server);
     this.#catchUp = new LearnerCatchUp(setup, history, owner, nowMs, this.learners, this.#catchUpSource());
     this.#agreement = new EpochAgreement(
       setup,
@@ -163,7 +170,7 @@ export class Leader {
     if (now < this.#nextPingMs || this.#isOver) return;
     this.#nextPingMs = now + this.#setup.tickTimeMs / 2;
     this.learners.tick();
-    if (this.#server === null) return this.#feed.ping();
+    if (this.#server === null) return this.#pings.pingAll(false);
     if (this.#isExhausted) return this.giveUp("its epoch has no zxid left");
     const inTouch = this.#participants(({ deadlineMs }) => deadlineMs >= now);
     if (this.#isWholeTick && !this.#reconfigurations.isQuorum(inTouch) && !this.#goesOnAlone())
@@ -171,7 +178,7 @@ export class Leader {
     this.#isWholeTick = !this.#isWholeTick;
     // The oracle may allow this server to commit proposals that have waited for it.
     if (this.#setup.configs.oracle?.isNeeded === true) this.#server.writePath.decideAnew();
-    this.#feed.ping();
+    this.#pings.pingAll(true);
   }
 
   giveUp(reason: string): void {
@@ -325,7 +332,7 @@ export class Leader {
     const { quorum } = ensemble;
     const learners = this.#broadcastListener();
     this.#history.leads();
-    const role = { kind: "leader", sid, quorum, epochZxid, learners, ensemble } as const;
+    const role = { kind: "leader", sid, quorum, epochZxid, learners, ensemble, proofs: this.#pings } as const;
     const server = this.#owner.established(role, epoch);
     this.#server = server;
     if (designatedLeader !== sid) server.writePath.stopCommitting();
@@ -341,9 +348,10 @@ export class Leader {
         this.#feed.proposed(zxid, data);
       },
       committed: (zxid, data) => {
+        this.#pings.commits(zxid);
         this.#history.decided(zxid);
         this.#feed.committed(zxid, data);
-        this.#requests.committed(zxid);
+        this.#requests.answerSyncs();
       },
       exhausted: () => {
         this.#isExhausted = true;
@@ -353,6 +361,18 @@ export class Leader {
   }
 
   // ---- quorums ----------------------------------------------------------------------------------
+
+  #pingingLeader(): PingingLeader {
+    return {
+      sid: this.#setup.sid,
+      lastProposed: () => this.#feed.lastProposed,
+      isQuorum: (sids) => this.#server?.isSuperseded === false && this.#reconfigurations.isQuorum(sids),
+      proved: () => {
+        this.#requests.answerSyncs();
+        this.#server?.freshReads?.proved();
+      },
+    };
+  }
 
   /** Returns this server and the participants that `counts` is true for. */
   #participants(counts: (learner: ConnectedLearner) => boolean): ReadonlySet<bigint> {

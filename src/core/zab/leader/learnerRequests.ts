@@ -17,10 +17,12 @@ import type { RoleOwner } from "../roleOwner.ts";
 import type { CommitFeed } from "./commitFeed.ts";
 import type { ConnectedLearner } from "./connectedLearner.ts";
 import type { LearnerConnections } from "./learnerConnections.ts";
+import type { QuorumPings } from "./quorumPings.ts";
 
-/** A sync that is answered when `zxid` is committed. */
+/** A sync that is answered when `zxid` is committed and `ticket` is proven. */
 interface PendingSync {
   readonly zxid: bigint;
+  readonly ticket: number;
   readonly learner: ConnectedLearner;
 }
 
@@ -32,8 +34,9 @@ export class LearnerRequests {
   readonly #log: Pick<RoleOwner, "report">;
   readonly #learners: LearnerConnections;
   readonly #feed: CommitFeed;
+  readonly #pings: QuorumPings;
   readonly #server: () => ZooKeeperServer | null;
-  /** In the order of their zxids. */
+  /** In the order of their zxids and tickets. */
   #syncs: PendingSync[] = [];
   readonly #reader = new JuteReader(new Uint8Array(0));
   /** The identities in the last request. Most requests have the same ones as the request before. */
@@ -45,11 +48,13 @@ export class LearnerRequests {
     log: Pick<RoleOwner, "report">,
     learners: LearnerConnections,
     feed: CommitFeed,
+    pings: QuorumPings,
     server: () => ZooKeeperServer | null,
   ) {
     this.#log = log;
     this.#learners = learners;
     this.#feed = feed;
+    this.#pings = pings;
     this.#server = server;
   }
 
@@ -63,7 +68,7 @@ export class LearnerRequests {
     switch (type) {
       case PacketType.PING:
         if (server !== null) touchSessions(server, data ?? none);
-        return;
+        return this.#pings.answered(learner);
       case PacketType.REVALIDATE:
         return this.#onRevalidate(server, learner, data ?? none);
       case PacketType.REQUEST:
@@ -74,16 +79,14 @@ export class LearnerRequests {
     }
   }
 
-  /**
-   * Everything up to `zxid` is committed, and the learners know it. Answers the syncs that have waited for
-   * that.
-   */
-  committed(zxid: bigint): void {
-    while (this.#syncs.length > 0 && this.#syncs[0].zxid <= zxid) {
-      const [{ learner }] = this.#syncs.splice(0, 1);
-      assert(!learner.isClosed, "a sync waits for a learner that is gone");
+  /** Answers the syncs that wait for nothing more. Called after each commit and each proof. */
+  answerSyncs(): void {
+    if (this.#syncs.length === 0) return;
+    const { lastCommitted } = this.#feed;
+    const { proven } = this.#pings;
+    const waiting = this.#syncs.findIndex(({ zxid, ticket }) => zxid > lastCommitted || ticket > proven);
+    for (const { learner } of this.#syncs.splice(0, waiting === -1 ? this.#syncs.length : waiting))
       this.#learners.send(learner, PacketType.SYNC, 0n, null);
-    }
   }
 
   gone(learner: ConnectedLearner): void {
@@ -119,12 +122,14 @@ export class LearnerRequests {
   #onSync(server: ZooKeeperServer, learner: ConnectedLearner): void {
     // Another server leads, and this one does not know what has been committed.
     if (server.writePath.isStopped) return;
-    if (server.outstandingProposals === 0) return this.#learners.send(learner, PacketType.SYNC, 0n, null);
     const zxid = this.#feed.lastProposed;
     const newest = this.#syncs.at(-1);
     if (newest !== undefined && newest.zxid > zxid)
       assert(false, `a sync waits for ${formatHex(zxid)} after one that waits for ${formatHex(newest.zxid)}`);
-    this.#syncs.push({ zxid, learner });
+    const ticket = this.#pings.ask();
+    if (learner.isClosed) return;
+    this.#syncs.push({ zxid, ticket, learner });
+    this.answerSyncs();
   }
 }
 

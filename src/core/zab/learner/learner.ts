@@ -325,7 +325,7 @@ export class Learner implements LeaderLink, SyncingLearner, BroadcastEffects {
   }
 
   synced(): void {
-    this.#serving.learnerWrites?.synced();
+    this.#serving.learnerWrites?.syncs.answered();
   }
 
   /** The server for clients. The broadcast begins when it is there. */

@@ -241,8 +241,8 @@ export class ObserverMaster {
     const { type, sessionId } = LearnerRequest.decode(packet.data ?? none);
     if (type === OpCode.createSession) this.#places.cameTo(sessionId, learner);
     // DIFFERS: Apache passes the request on. The leader cannot tell it from newer requests of the same
-    // client.
-    if (!this.#places.maySpeak(sessionId, learner)) {
+    // client. A sync changes nothing, and the observer counts on its answer.
+    if (type !== OpCode.sync && !this.#places.maySpeak(sessionId, learner)) {
       const text = `a request of session ${formatHex(sessionId)} came late: it has left server ${learner.sid}`;
       return this.#follower.report("info", text);
     }

@@ -170,13 +170,15 @@ describe("a leader", () => {
       body: new Uint8Array(0),
     });
     subject.send(follower, PacketType.REQUEST, -1n, sync);
-    expect(subject.said(follower)).to.deep.equal(["SYNC 0"]);
+    subject.send(follower, PacketType.PING, epochZxid);
+    expect(subject.said(follower)).to.deep.equal(["PING 100000000", "SYNC 0"]);
     withClient(both);
     subject.write();
     subject.core.logged(epochZxid + 2n);
     subject.sent(follower);
     subject.send(follower, PacketType.REQUEST, -1n, sync);
-    expect(subject.said(follower)).to.deep.equal([]);
+    subject.send(follower, PacketType.PING, epochZxid + 2n);
+    expect(subject.said(follower)).to.deep.equal(["PING 100000002"]);
     subject.send(follower, PacketType.ACK, epochZxid + 2n);
     expect(subject.said(follower)).to.deep.equal(["COMMIT 100000002", "SYNC 0"]);
   });

@@ -227,7 +227,7 @@ describe("a master of observers", () => {
     expect(subject.heard(observer)).to.deep.equal(["INFORM 300000005", "SYNC 0"]);
   });
 
-  it("forwards no requests of a session after its client has moved to another server", () => {
+  it("forwards nothing but a sync of a session after its client has moved to another server", () => {
     const [first, second] = [subject.observer(8n), subject.observer(9n)];
     const request = (handler: ConnectedLearner, cxid: number, type: number = OpCode.setData): void =>
       subject.send(
@@ -257,8 +257,9 @@ describe("a master of observers", () => {
     const passedOn = subject.toLeader
       .filter(({ type }) => type === PacketType.REQUEST)
       .map(({ data }) => LearnerRequest.decode(data ?? bytes).cxid);
-    expect(passedOn).to.deep.equal([1, 2, 5, 8]);
-    expect(subject.syncs).to.have.length(0);
+    expect(passedOn).to.deep.equal([1, 2, 4, 5, 8]);
+    // The observer pairs the answers with its syncs by their order.
+    expect(subject.syncs).to.have.length(1);
     expect(subject.closed).to.deep.equal([]);
   });
 
