@@ -72,5 +72,5 @@ function isUnknownName(code: string): boolean {
 /** Returns the system's code of an error or of its cause. Empty if there is none. */
 export function systemCode(error: unknown): string {
   if (!isError(error)) return "";
-  return "code" in error ? String(error.code) : systemCode(error.cause);
+  return "code" in error && !(error instanceof ZabraError) ? String(error.code) : systemCode(error.cause);
 }

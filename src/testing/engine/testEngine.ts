@@ -1,6 +1,5 @@
 import { formatHex } from "../../../protocol/longs.ts";
 import { embeddingLog } from "../../shell/log/embeddingLog.ts";
-import { isError } from "../../core/thrown.ts";
 import { ZabraError } from "../../core/zabraError.ts";
 import type { Log } from "../../shell/log/log.ts";
 import { systemCode } from "../../shell/net/listenRefusal.ts";
@@ -14,7 +13,7 @@ import { readSessionId, shown } from "./faultForm.ts";
 import { FaultList, type LiveFault } from "./faultList.ts";
 import { serversMax } from "./memberConfig.ts";
 import type { MemberNet } from "./memberNet.ts";
-import { realSessionClock, VirtualSessionClock } from "./clocks.ts";
+import { realSessionClock, VirtualSessionClock } from "./stillClocks.ts";
 import { until } from "./until.ts";
 import { Wires, type WireSession } from "./wires.ts";
 
@@ -35,7 +34,7 @@ export async function startEngine(options: EngineOptions = {}): Promise<TestEngi
     } catch (error) {
       await engine.stop();
       // Another program has taken a port that was free a moment ago.
-      const isTaken = systemCode(isError(error) ? error.cause : null) === "EADDRINUSE";
+      const isTaken = systemCode(error) === "EADDRINUSE";
       if (options.port !== undefined || !isTaken || tries === triesMax) throw error;
     }
   }
