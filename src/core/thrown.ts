@@ -35,8 +35,11 @@ export function firstSentence(error: unknown): string {
  * Returns a code for an error of a package that gives it none, and "" for others:
  *
  * - HTTP_<status>: `ws` got an answer without a WebSocket, for example from a server that has none.
+ * - ERR_SSL_<REASON>: OpenSSL has failed while a write was waiting. Node's code is then always EPROTO.
  */
 export function codeOfText(error: Error): string {
+  const reason = /:SSL routines:\w*:([a-z\d ]+)/.exec(error.message)?.[1];
+  if (reason !== undefined) return `ERR_SSL_${reason.toUpperCase().replaceAll(" ", "_")}`;
   const status = /^Unexpected server response: (\d+)$/.exec(error.message)?.[1];
   return status === undefined ? "" : `HTTP_${status}`;
 }

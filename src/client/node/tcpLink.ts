@@ -5,7 +5,7 @@ import {
   createSecureContext,
   type SecureContext,
 } from "node:tls";
-import { asError, errorCode } from "../../core/thrown.ts";
+import { asError, codeOfText, errorCode } from "../../core/thrown.ts";
 import { faultOf, LastingFault } from "../lastingFault.ts";
 import { checkOptions, flag, type OptionKind, type OptionKinds } from "../../core/optionKinds.ts";
 import { linkOver } from "./nodeWorld.ts";
@@ -55,7 +55,7 @@ export function tlsSettingsOf(tls: TlsForm): TlsSettings {
 
 /** Returns the error of a client that speaks TLS to a server without it. */
 function tlsFault(error: Error): Error | undefined {
-  const code = errorCode(error);
+  const code = codeOfText(error) || errorCode(error);
   if (code === "ERR_SSL_WRONG_VERSION_NUMBER" || code === "ERR_SSL_PACKET_LENGTH_TOO_LONG")
     return new LastingFault("the server does not speak TLS on this port");
   // No call of the system has failed: Node itself says that the greeting of TLS has no end.
