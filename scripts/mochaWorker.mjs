@@ -69,7 +69,10 @@ function whatIsOpen() {
   for (const program of programs) program.kill("SIGKILL");
   const open = process.getActiveResourcesInfo();
   for (const name of atStart) if (open.includes(name)) open.splice(open.indexOf(name), 1);
-  return [...open, ...programs.map(({ spawnargs }) => spawnargs.join(" "))];
+  const counted = [...new Set(open)].map(
+    (name) => `${open.filter((each) => each === name).length} of ${name}`,
+  );
+  return [...counted, ...programs.map(({ spawnargs }) => spawnargs.join(" "))];
 }
 
 process.on("message", (file) => void run(file));

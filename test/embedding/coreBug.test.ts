@@ -5,13 +5,16 @@ import { RawClient } from "../support/rawClient.ts";
 
 type Method = "accept" | "countWord" | "disconnected" | "frame" | "logged" | "tick";
 
-/** Breaks a method of the core of every server; returns what mends it. */
+const brokenTickMs = 100;
+
+/** Breaks a method of the core of every server with that tick; returns what mends it. */
 function breakCore(method: Method): () => void {
   const whole = Object.getOwnPropertyDescriptor(ZooKeeperServer.prototype, method);
   if (whole === undefined) throw new Error(`the core has no ${method}`);
   Object.defineProperty(ZooKeeperServer.prototype, method, {
     ...whole,
-    value: () => {
+    value(this: ZooKeeperServer, ...given: unknown[]): unknown {
+      if (this.options.tickTimeMs !== brokenTickMs) return Reflect.apply(whole.value, this, given);
       throw new Error("a state that cannot be");
     },
   });
@@ -32,7 +35,7 @@ describe("a bug in the core", () => {
   ];
   for (const [method, provoke] of ways) {
     it(`in ${method} ends its server with a reason and leaves the process and other servers alone`, async () => {
-      const config = { tickTime: 100 };
+      const config = { tickTime: brokenTickMs };
       const [broken, other] = [await startServer({ config }), await startServer()];
       const client = await RawClient.open(broken.port);
       await client.connect();

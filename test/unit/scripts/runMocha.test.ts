@@ -34,7 +34,7 @@ describe("npm test", () => {
     expect(status).to.equal(1);
     for (const part of [
       "b.test.ts\n     fails:\n     Error: by intent\n",
-      "c.test.ts\n     leaves something open:\n     - TCPServerWrap\n",
+      "c.test.ts\n     leaves something open:\n     - 1 of TCPServerWrap\n",
       'd.test.ts\n     ends its process (3) in "leaves"\n',
       "e.test.ts\n     cannot be loaded: Error: Cannot find module",
       'f.test.ts\n     does not come back from "never returns"\n',
