@@ -162,7 +162,9 @@ export class ZabraError extends Error {
 
   /** Returns the same error with words before its reason, such as the name of a file. */
   after(words: string): ZabraError {
-    return new ZabraError(`${words}${this.reason}`, this.advice, { ...this, cause: this.cause });
+    // The own fields are the code, the place and the notices.
+    const about: About = Object.assign({ cause: this.cause }, this);
+    return new ZabraError(`${words}${this.reason}`, this.advice, about);
   }
 
   get exitCode(): (typeof exitCodes)[ProblemCode] {

@@ -72,8 +72,8 @@ async function run(program: string, words: readonly string[]): Promise<Outcome> 
 function lengthsIn(path: string): unknown {
   return readdirSync(path, { recursive: true, encoding: "utf8" })
     .map((name) => [name.replace(/(before-repair-)[\dT-]+/, "$1"), statSync(join(path, name))] as const)
-    .map(([name, found]) => [name, found.isFile() ? found.size : null])
-    .toSorted();
+    .map(([name, found]) => `${name} ${found.isFile() ? found.size : "folder"}`)
+    .toSorted((one, other) => one.localeCompare(other));
 }
 
 describe("without its texts, the program does the same", function () {
@@ -123,9 +123,7 @@ describe("without its texts, the program does the same", function () {
     const data = goldenDiskPath("fuzzy/data");
     const folders = { snapshots: join(data, "version-2"), logs: join(data, "version-2") };
     const load = (zxid?: bigint) =>
-      withProgress("", () =>
-        loadFolder(folders, zxid === undefined ? undefined : { zxid }, () => undefined),
-      );
+      withProgress("", () => loadFolder(folders, zxid === undefined ? undefined : { zxid }, () => undefined));
     const newest = await load();
     const { changedMs } = await load(newest.zxid - 3n);
     const moments = [

@@ -1,6 +1,6 @@
 import type { EngineMember } from "./engineMember.ts";
 import { endSessions, leaderOf } from "./sessionExpiry.ts";
-import type { VirtualSessionClock } from "./clocks.ts";
+import type { VirtualSessionClock } from "./stillClocks.ts";
 import { setImmediate } from "../../node/realTime.ts";
 import { until } from "./until.ts";
 import type { Wires } from "./wires.ts";

@@ -12,7 +12,7 @@ import type { ServerInside, TestSeams } from "../../shell/server/testSeams.ts";
 import { FaultyWire } from "./faultyWire.ts";
 import type { DiskFaults } from "./diskFaults.ts";
 import type { EngineOptions } from "./engineTypes.ts";
-import { MemberClock, type SessionClock } from "./clocks.ts";
+import { MemberClock, type SessionClock } from "./stillClocks.ts";
 import { memberConfig } from "./memberConfig.ts";
 import type { MemberNet } from "./memberNet.ts";
 import { joinedSockets } from "./memberSocket.ts";

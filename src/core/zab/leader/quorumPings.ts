@@ -22,8 +22,8 @@ interface TicketAt {
 }
 
 /**
- * Sends a leader's PINGs, and proves by their answers that it still leads. A leader that was paused or cut off
- * does not know its successor, so it needs that proof before it answers a sync.
+ * Sends a leader's PINGs, and proves by their answers that it still leads. A leader that was paused or cut
+ * off does not know its successor, so it needs that proof before it answers a sync.
  *
  * A ticket is proven when a quorum has answered packets that were sent after it was given out. None of these
  * servers had accepted a later epoch by then, so no later leader had committed anything. Answers to earlier
