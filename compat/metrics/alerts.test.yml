@@ -36,6 +36,7 @@ tests:
       - { eval_time: 20m, alertname: ZooKeeperRefusesClients }
       - { eval_time: 20m, alertname: ZooKeeperFilesRunOut }
       - { eval_time: 20m, alertname: ZooKeeperTreesDiffer }
+      - { eval_time: 20m, alertname: ZooKeeperRepaired }
       - { eval_time: 20m, alertname: ZooKeeperCertificateEnds }
       - { eval_time: 20m, alertname: ZooKeeperCertificateExpired }
 
@@ -62,6 +63,7 @@ tests:
       - { series: 'jvm_memory_bytes_used{job="zookeeper", instance="a", area="heap"}', values: "900x80" }
       - { series: 'jvm_memory_bytes_max{job="zookeeper", instance="a", area="heap"}', values: "1000x80" }
       - { series: 'digest_mismatches_count{job="zookeeper", instance="a"}', values: "0+1x80" }
+      - { series: 'zabra_repairs{job="zookeeper", instance="a"}', values: "1x80" }
       - series: zabra_certificate_expiration_timestamp_seconds{job="zookeeper", instance="a", shown_to="clients"}
         values: "900x80"
       - series: zabra_certificate_expiration_timestamp_seconds{job="zookeeper", instance="b", shown_to="clients"}
@@ -82,6 +84,7 @@ tests:
           - { labels: '{alertname="ZooKeeperFilesRunOut"}', value: 1 }
           - { labels: '{alertname="ZooKeeperHeapFull"}', value: 1 }
           - { labels: '{alertname="ZooKeeperTreesDiffer"}', value: 1 }
+          - { labels: '{alertname="ZooKeeperRepaired"}', value: 1 }
           - { labels: '{alertname="ZooKeeperCertificateEnds"}', value: 1 }
           - { labels: '{alertname="ZooKeeperCertificateExpired"}', value: 1 }
 

@@ -100,6 +100,13 @@ groups:
         annotations:
           summary: "the data of {{ $labels.instance }} is not what its digest says"
 
+      - alert: ZooKeeperRepaired
+        expr: zabra_repairs{job="zookeeper"} > 0
+        labels: { severity: ticket }
+        annotations:
+          summary: "{{ $labels.instance }} has found its data damaged, and has taken that of the others"
+          description: Look at its disk. Then delete the file version-2/repairs in its dataDir, and restart it.
+
       - alert: ZooKeeperCertificateEnds
         expr: zabra_certificate_expiration_timestamp_seconds{job="zookeeper"} - time() < 14 * 86400 > 0
         labels: { severity: ticket }

@@ -162,9 +162,12 @@ export class ZabraError extends Error {
 
   /** Returns the same error with words before its reason, such as the name of a file. */
   after(words: string): ZabraError {
-    // The own fields are the code, the place and the notices.
-    const about: About = Object.assign({ cause: this.cause }, this);
-    return new ZabraError(`${words}${this.reason}`, this.advice, about);
+    return new ZabraError(`${words}${this.reason}`, this.advice, this.about);
+  }
+
+  /** All that is known beside the text: the own fields, which are code, place and notices, and the cause. */
+  get about(): About {
+    return Object.assign({ cause: this.cause }, this);
   }
 
   get exitCode(): (typeof exitCodes)[ProblemCode] {

@@ -114,11 +114,18 @@ export class FastLeaderElection {
       ? new ReluctantCandidate(standing, this.#hasStood ? finalizeWaitMs : doubtPatienceMs)
       : null;
     this.#proposal = this.#initialProposal();
-    this.#repeats.begin();
+    this.#repeats.begin(standing.lastLoggedZxid === -1n);
     this.#tellAll(nowMs);
     this.#wait(nowMs);
     this.#hearOwn(nowMs);
     this.#hearEarly(nowMs);
+  }
+
+  /** This server has no role, and takes no part in elections until the next `look`. */
+  pause(): void {
+    this.#state = PeerState.LOOKING;
+    this.#proposal = nobody;
+    this.#rest();
   }
 
   /** Takes over configurations that have changed while this server has a role. */

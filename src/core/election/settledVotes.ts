@@ -30,7 +30,8 @@ export function showLeader(
     return false;
   if (!isTrusted(vote, sid, configs) && !box.hasQuorumFor(vote, { committed, lastSeen: null, oracle }))
     return false;
-  return vote.leader === sid ? isOwnRound : box.saysItLeads(vote.leader);
+  // A server without data must not lead, although its followers from before a restart may still name it.
+  return vote.leader === sid ? isOwnRound && zxid !== -1n : box.saysItLeads(vote.leader);
 }
 
 /**

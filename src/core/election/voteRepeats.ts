@@ -1,9 +1,13 @@
 import type { ElectionOptions } from "./electionEffects.ts";
 
+/** Longest silence of a server without data. It hears of a new leader only if it asks. */
+const askingIntervalMsMax = 2000;
+
 /** When a server sends its vote again if it hears nothing. The silence that it accepts doubles each time. */
 export class VoteRepeats {
   readonly #options: ElectionOptions;
   #intervalMs = 0;
+  #intervalMsMax = 0;
   /** Time of the last message to all voters. */
   #toldMs = 0;
 
@@ -12,8 +16,10 @@ export class VoteRepeats {
   }
 
   /** A round begins. */
-  begin(): void {
-    this.#intervalMs = this.#options.notificationIntervalMsMin;
+  begin(hasNoData: boolean): void {
+    const { notificationIntervalMsMin, notificationIntervalMsMax } = this.#options;
+    this.#intervalMs = notificationIntervalMsMin;
+    this.#intervalMsMax = Math.min(notificationIntervalMsMax, hasNoData ? askingIntervalMsMax : Infinity);
   }
 
   /** All voters are told at this time. */
@@ -23,7 +29,7 @@ export class VoteRepeats {
 
   /** Nothing was heard in time. */
   slowDown(): void {
-    this.#intervalMs = Math.min(this.#intervalMs * 2, this.#options.notificationIntervalMsMax);
+    this.#intervalMs = Math.min(this.#intervalMs * 2, this.#intervalMsMax);
   }
 
   /**

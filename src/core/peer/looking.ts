@@ -12,6 +12,7 @@ import type { PeerHistory } from "./peerHistory.ts";
 import type { PeerPorts } from "./peerPorts.ts";
 import type { PeerOptions } from "./peerOptions.ts";
 import { ReadOnlyService } from "./readOnly.ts";
+import { RepairWait } from "./repairWait.ts";
 import type { ElectionTimes } from "./electionTimes.ts";
 
 /** Logged for the operator, who may know better than the ensemble which tree is right. */
@@ -55,6 +56,7 @@ export interface LookingParts {
  */
 export class Looking {
   readonly election: FastLeaderElection;
+  readonly repair: RepairWait;
   readonly #parts: LookingParts;
   readonly #random: () => number;
   readonly #member: LookingMember;
@@ -67,7 +69,7 @@ export class Looking {
   #lookMs = Number.POSITIVE_INFINITY;
 
   constructor(parts: LookingParts, random: () => number, member: LookingMember) {
-    const { setup, config, ports } = parts;
+    const { setup, config, history, ports, clock } = parts;
     const { reconfigEnabled, initLimit, tickTimeMs, readOnlyModeEnabled = false } = setup;
     this.#parts = parts;
     this.#random = random;
@@ -77,6 +79,7 @@ export class Looking {
       reconfigEnabled,
       doubtPatienceMs: initLimit * tickTimeMs,
     });
+    this.repair = new RepairWait(history.data, ports, clock);
     this.#readOnly = new ReadOnlyService(readOnlyModeEnabled, tickTimeMs, ports);
   }
 
@@ -129,6 +132,8 @@ export class Looking {
   look(): void {
     const { setup, config, history, ports, clock, learning, times } = this.#parts;
     assert(!this.#member.hasRole, "a search for a leader began before the last role was over");
+    this.#lookMs = this.repair.looks();
+    if (this.#lookMs > clock.monotonicMs) return this.election.pause();
     this.#lookMs = Number.POSITIVE_INFINITY;
     ports.report("info", "LOOKING: for a leader");
     times.looks();
@@ -152,6 +157,9 @@ export class Looking {
   #standing(): Standing {
     const { setup, config, history, learning } = this.#parts;
     const { data, needsSnapshot } = history;
+    // The lowest zxid and epoch say that this server has no data. Its vote does not count.
+    if (data.damage !== null)
+      return { sid: setup.sid, isParticipant: config.isParticipant, lastLoggedZxid: -1n, currentEpoch: 0n };
     return {
       sid: setup.sid,
       isParticipant: config.isParticipant,

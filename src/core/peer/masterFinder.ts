@@ -110,6 +110,7 @@ export class MasterFinder {
         currentEpoch: epochs.current,
         lastLoggedZxid: lastZxid,
         needsSnapshot: history.needsSnapshot || !history.canBeCut,
+        isDamaged: history.data.damage !== null,
         leader: { currentEpoch: Number(vote.peerEpoch), lastZxid: vote.zxid },
         configVersion: committed.version,
       },

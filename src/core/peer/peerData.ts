@@ -4,6 +4,7 @@ import type { SessionTimeouts } from "../sessions/sessionTimeouts.ts";
 import type { Tree } from "../tree/tree.ts";
 import { keep } from "../copyBytes.ts";
 import type { CommittedLog } from "../storage/committedLog.ts";
+import type { ZabraError } from "../zabraError.ts";
 import type { Proposed } from "../zab/roleOwner.ts";
 
 /**
@@ -34,6 +35,10 @@ export class PeerData {
   lastZxid: bigint;
   /** Loads into `tree` and `timeouts`. */
   loader: TreeLoader;
+  /** What is wrong with the logs or snapshots, until they are repaired. Null if they are whole. */
+  damage: ZabraError | null = null;
+  /** When this member has repaired itself so far (`readRepairs`). */
+  repairsMs: readonly number[] = [];
 
   /** @param loader Already adds what it loads to `committedLog` (`keepCommitted`). */
   constructor(
@@ -62,9 +67,21 @@ export class PeerData {
     loader.onTxn = keepCommitted(this.committedLog);
   }
 
-  /** Whether the tree differed from the last digest in the log when it was last read from disk. */
+  /**
+   * Gives up what was read from damaged files. The member has an empty tree and the zxid -1, with which it has
+   * no vote, until a leader has sent it a snapshot. `admitDamage` must have allowed that.
+   */
+  lose(damage: ZabraError): void {
+    this.damage = damage;
+    this.lastZxid = -1n;
+    this.committedLog.clear();
+    this.loader.reset();
+    this.loader.snapshotLoaded(0n);
+  }
+
+  /** Whether the tree differed from the last digest in the log when it was last read, or is lost. */
   get isInDoubt(): boolean {
-    return !this.loader.fitsDigest;
+    return this.damage !== null || !this.loader.fitsDigest;
   }
 
   /**

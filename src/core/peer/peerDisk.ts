@@ -1,4 +1,5 @@
 import { readableBytesMax } from "../readableBytes.ts";
+import { addRepair, admitDamage, isDamage } from "../storage/damage.ts";
 import { writeEpoch, type EpochKind } from "../storage/epochFiles.ts";
 import type { FileSystem } from "../storage/fileSystem.ts";
 import { readStreamedSnapshot } from "../storage/snapshotReader.ts";
@@ -104,8 +105,7 @@ export class PeerDisk {
 
   truncate(zxid: bigint, done: (isCut: boolean) => void): void {
     this.#ask(async () => {
-      const isCut = await this.#storage.cutBehind(zxid);
-      if (isCut) await this.#recover();
+      const isCut = (await this.#storage.cutBehind(zxid)) && (await this.#recover()) !== -1n;
       this.#host.input(() => done(isCut));
     });
   }
@@ -118,6 +118,16 @@ export class PeerDisk {
       // Transactions that this server has logged after `zxid` were never committed.
       await this.#storage.cutBehind(zxid);
       this.#host.input(done);
+    });
+  }
+
+  /** Saves the tree in place of damaged data. `done` gets the folders that keep the old files. */
+  repair(zxid: bigint, wallMs: number, done: (kept: readonly string[]) => void): void {
+    this.#ask(async () => {
+      const { tree, timeouts } = this.#data;
+      const kept = await this.#storage.repair(tree.snapshot(zxid, timeouts), wallMs);
+      await addRepair(this.#fileSystem, this.#options.folder, wallMs);
+      this.#host.input(() => done(kept));
     });
   }
 
@@ -216,10 +226,19 @@ export class PeerDisk {
     await streamSnapshot(tree.snapshot(0n, timeouts), signature, write, () => this.#host.nextSlice());
   }
 
+  /** Reads the tree from disk. Returns its last zxid, or -1 if the files are damaged and wait for a repair. */
   async #recover(): Promise<bigint> {
     const { loader } = this.#data;
-    const { lastZxid } = await this.#storage.recover(loader, loader);
-    return lastZxid;
+    let { damage } = this.#data;
+    try {
+      if (damage === null) return (await this.#storage.recover(loader, loader)).lastZxid;
+    } catch (error) {
+      if (!isDamage(error)) throw error;
+      await admitDamage(this.#fileSystem, this.#options.folder, error);
+      damage = error;
+    }
+    this.#data.lose(damage);
+    return -1n;
   }
 
   #ask(run: () => Promise<void>): void {

@@ -1,6 +1,8 @@
 import type { Clock } from "../clock.ts";
 import { JuteWriter } from "../../../protocol/jute/writer.ts";
+import { formatHex } from "../../../protocol/longs.ts";
 import { assert } from "../assert.ts";
+import { repairsMax } from "../storage/damage.ts";
 import type { EpochKind } from "../storage/epochFiles.ts";
 import type { PreparedState } from "../storage/storage.ts";
 import type { RestoredState } from "../server/upkeep/restoredState.ts";
@@ -72,6 +74,7 @@ export class PeerHistory implements LearnerHistory, LeaderHistory {
   }
 
   leads(): void {
+    assert(this.data.damage === null, "a member leads whose data is damaged");
     this.needsSnapshot = false;
     this.canBeCut = true;
   }
@@ -118,6 +121,7 @@ export class PeerHistory implements LearnerHistory, LeaderHistory {
     assert(this.#log.isAllLogged, "the log was truncated while transactions were on their way to the disk");
     this.#ports.disk.truncate(zxid, (isCut) => {
       this.canBeCut = isCut;
+      this.needsSnapshot ||= this.data.damage !== null;
       if (!isCut) return done(false);
       this.data.committedLog.clear();
       this.isRestored = false;
@@ -141,10 +145,28 @@ export class PeerHistory implements LearnerHistory, LeaderHistory {
       this.#log.isAllLogged,
       "a leader's snapshot was saved while transactions were on their way to the disk",
     );
-    this.#ports.disk.saveSnapshot(zxid, () => {
+    const saved = (): void => {
       this.#log.moved(zxid);
       this.needsSnapshot = false;
       this.canBeCut = true;
+      done();
+    };
+    if (this.data.damage === null) this.#ports.disk.saveSnapshot(zxid, saved);
+    else this.#repair(zxid, saved);
+  }
+
+  #repair(zxid: bigint, done: () => void): void {
+    const { data } = this;
+    const { wallMs } = this.#clock;
+    this.#ports.disk.repair(zxid, wallMs, (kept) => {
+      data.damage = null;
+      data.repairsMs = [...data.repairsMs, wallMs];
+      this.#ports.report(
+        "warn",
+        `this member has repaired itself: it has the leader's data up to ${formatHex(zxid)}, and the damaged ` +
+          `files are kept in ${kept.join(" and ")}. That is repair ${data.repairsMs.length} of ${repairsMax} ` +
+          "at most: look at the disk",
+      );
       done();
     });
   }

@@ -128,6 +128,11 @@ export class QuorumPeer implements RoleOwner, LookingMember {
     return this.#history.data.lastZxid;
   }
 
+  /** How often this member has repaired its damaged data, over all its starts. */
+  get repairCount(): number {
+    return this.#history.data.repairsMs.length;
+  }
+
   /** The server that this one learns from: the leader, or an observer master. Null if it learns from none. */
   get masterSid(): bigint | null {
     return this.#learning.masterSid;
@@ -150,7 +155,8 @@ export class QuorumPeer implements RoleOwner, LookingMember {
         uncommittedMs: learner.uncommittedMs,
       };
     const others = Array.from(this.#config.committed.votingMembers).filter((voter) => voter !== sid);
-    return { state: "looking", forMs, silent: this.#search.silent(others, tickTimeMs) };
+    const silent = this.#search.silent(others, tickTimeMs);
+    return { state: "looking", forMs, silent, damage: this.#looking.repair.text };
   }
 
   /** The vote for the present leader, as far as this server knows. */
@@ -372,7 +378,8 @@ export class QuorumPeer implements RoleOwner, LookingMember {
   /** Begins the role that a reconfiguration has assigned, or an election. */
   #next(): void {
     const appointed = this.#changes.takeAppointed();
-    const isUnfit = this.#history.needsSnapshot && appointed?.leader === this.#setup.sid;
+    const { needsSnapshot, data } = this.#history;
+    const isUnfit = data.damage !== null || (needsSnapshot && appointed?.leader === this.#setup.sid);
     if (appointed === null || isUnfit) return this.#looking.lookSoon();
     const { leader, zxid } = appointed;
     this.#looking.election.appoint(leader, zxid, this.isParticipant);

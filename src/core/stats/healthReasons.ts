@@ -7,6 +7,7 @@ export const silentTicksMax = 2;
 export type HealthCode =
   | "starting"
   | "loading"
+  | "damaged"
   | "no_leader"
   | "synchronising"
   | "no_quorum"
@@ -30,6 +31,7 @@ export type HealthCode =
 const effectByCode: Readonly<Record<HealthCode, "out" | "stays" | "writes">> = {
   starting: "out",
   loading: "out",
+  damaged: "out",
   no_leader: "out",
   synchronising: "out",
   // The leader may be cut off from others, who elect a new one.
@@ -141,7 +143,7 @@ function loadingText({ nodes, expectedNodes, transactions }: LoadProgress): stri
 function whyNotInTouch(contact: Contact, patienceMs: number): readonly HealthReason[] {
   switch (contact.state) {
     case "looking":
-      return [{ code: "no_leader", text: lookingText(contact) }];
+      return whyNoLeader(contact);
     case "leading":
       return whyLeaderAlone(contact, patienceMs);
     default:
@@ -149,9 +151,10 @@ function whyNotInTouch(contact: Contact, patienceMs: number): readonly HealthRea
   }
 }
 
-function lookingText({ forMs, silent }: LookingContact): string {
+function whyNoLeader({ forMs, silent, damage = null }: LookingContact): readonly HealthReason[] {
   const why = silent.length === 0 ? "the election is not decided yet" : silentText(silent);
-  return `no leader: looking for ${seconds(forMs)}; ${why}`;
+  const reason = { code: "no_leader", text: `no leader: looking for ${seconds(forMs)}; ${why}` } as const;
+  return damage === null ? [reason] : [{ code: "damaged", text: damage }, reason];
 }
 
 function whyLeaderAlone(contact: LeadingContact, patienceMs: number): readonly HealthReason[] {

@@ -1,9 +1,8 @@
 import { epochOf, formatHex } from "../../../protocol/longs.ts";
 import { assert } from "../assert.ts";
-import { datasync } from "./awaitDatasync.ts";
 import { hasCode, type FileHandle, type FileSystem } from "./fileSystem.ts";
 import { nameFaults } from "./diskErrors.ts";
-import { replaceFile } from "./replaceFile.ts";
+import { replaceText } from "./replaceFile.ts";
 import { ZabraError } from "../zabraError.ts";
 import { listExisting } from "./findFiles.ts";
 
@@ -59,6 +58,22 @@ export async function loadEpochs(
   return { accepted, current };
 }
 
+/** Reads the epochs and writes nothing. Returns null if one is missing, or if they cannot be right. */
+export async function readWholeEpochs(
+  disk: FileSystem,
+  directory: string,
+): Promise<{ accepted: number; current: number } | null> {
+  const fileSystem = nameFaults(disk, "DISK_FAULT");
+  try {
+    const accepted = await readEpoch(fileSystem, directory, "accepted");
+    const current = await readEpoch(fileSystem, directory, "current");
+    return accepted === null || current === null || accepted < current ? null : { accepted, current };
+  } catch (error) {
+    if (hasCode(error, "EPOCHS")) return null;
+    throw error;
+  }
+}
+
 function refusal(file: string, what: string): ZabraError {
   return new ZabraError(
     `${file} ${what}: the files do not belong together`,
@@ -108,12 +123,5 @@ export async function writeEpoch(
 ): Promise<void> {
   const fileSystem = nameFaults(disk, "FAILED_DISK");
   assert(Number.isInteger(epoch), "an epoch is no whole number");
-  const path = `${directory}/${nameByKind[kind]}`;
-  const digits = Uint8Array.from(String(epoch), (digit) => digit.charCodeAt(0));
-  await replaceFile(fileSystem, directory, path, async (file) => {
-    await new Promise<void>((resolve, reject) => {
-      file.write(digits, 0, (error) => (error === null ? resolve() : reject(error)));
-    });
-    await datasync(file);
-  });
+  await replaceText(fileSystem, directory, nameByKind[kind], String(epoch));
 }

@@ -52,6 +52,13 @@ export interface FileSystem {
   syncDirectory(directory: string): Promise<void>;
 }
 
+/** Writes all of `bytes` at a position. */
+export function writeAt(file: FileHandle, bytes: Uint8Array, position: number): Promise<void> {
+  return new Promise((resolve, reject) => {
+    file.write(bytes, position, (error) => (error === null ? resolve() : reject(error)));
+  });
+}
+
 /** Whether a file system operation has failed with this code, such as ENOENT. */
 export function hasCode(error: unknown, code: string): boolean {
   return errorCode(error) === code;

@@ -9,6 +9,12 @@ export interface StorageFolders {
   readonly logs: string;
 }
 
+/** Returns the folder above a version-2 folder: dataDir or dataLogDir. */
+export function parentOf(folder: string): string {
+  const slash = Math.max(folder.lastIndexOf("/"), folder.lastIndexOf("\\"));
+  return slash < 0 ? "." : folder.slice(0, Math.max(slash, 1));
+}
+
 export interface SnapshotFile {
   readonly name: string;
   readonly zxid: bigint;

@@ -9,7 +9,7 @@ import { nameFaults } from "./diskErrors.ts";
 import { SnapshotError } from "./snapshotError.ts";
 import { readSnapshot } from "./snapshotReader.ts";
 import { lookAtSnapshot } from "./snapshotHeader.ts";
-import { findFiles, type LogFile, type SnapshotFile, type StorageFolders } from "./findFiles.ts";
+import { findFiles, parentOf, type LogFile, type SnapshotFile, type StorageFolders } from "./findFiles.ts";
 import { ZabraError } from "../zabraError.ts";
 import type { Inflater } from "./unpackSnapshot.ts";
 import { recordZxid } from "./zxidOrder.ts";
@@ -314,9 +314,4 @@ function mayBeginEmpty(
     { code: "MISSING_DATA", reason },
   );
   return false;
-}
-
-function parentOf(folder: string): string {
-  const slash = folder.lastIndexOf("/");
-  return slash < 0 ? "." : folder.slice(0, Math.max(slash, 1));
 }

@@ -1,5 +1,6 @@
 import { assert } from "../assert.ts";
-import type { FileHandle, FileSystem } from "./fileSystem.ts";
+import { datasync } from "./awaitDatasync.ts";
+import { writeAt, type FileHandle, type FileSystem } from "./fileSystem.ts";
 
 /** A file that is written and synced, and has a temporary name. */
 export interface ReadyFile {
@@ -20,6 +21,20 @@ export async function replaceFile(
   write: (file: FileHandle) => Promise<void>,
 ): Promise<void> {
   await (await prepareFile(fileSystem, directory, path, write)).install();
+}
+
+/** Does the same with a short text of ASCII. */
+export async function replaceText(
+  fileSystem: FileSystem,
+  directory: string,
+  name: string,
+  text: string,
+): Promise<void> {
+  const bytes = Uint8Array.from(text, (letter) => letter.charCodeAt(0));
+  await replaceFile(fileSystem, directory, `${directory}/${name}`, async (file) => {
+    await writeAt(file, bytes, 0);
+    await datasync(file);
+  });
 }
 
 /** Does the same in two steps. The old file stays until `install` is called. */

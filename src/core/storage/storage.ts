@@ -3,8 +3,9 @@ import { assert } from "../assert.ts";
 import { errorText } from "../thrown.ts";
 import type { RecoveryEvents, SnapshotSink, SnapshotSource, TxnLog, TxnSink } from "./storageInterfaces.ts";
 import { cutBehind } from "./truncateLog.ts";
-import { logZxid } from "./fileNames.ts";
+import { logZxid, snapshotName } from "./fileNames.ts";
 import type { FileSystem } from "./fileSystem.ts";
+import { replaceDamaged } from "./keepDamaged.ts";
 import { readHistory } from "./logHistory.ts";
 import { LogWriter } from "./logWriter.ts";
 import type { CommittedProposal } from "./committedLog.ts";
@@ -130,6 +131,8 @@ export class Storage implements ServerStorage {
    */
   #snapshotZxid: bigint | null = null;
   #logBytes = 0;
+  /** False from the beginning of a recovery until it has succeeded, or the damage is replaced. */
+  #isWhole = true;
 
   constructor(options: StorageOptions, tools: StorageTools, events: StorageEvents) {
     this.#options = options;
@@ -193,6 +196,7 @@ export class Storage implements ServerStorage {
   async recover(snapshotSink: SnapshotSink, txnSink: TxnSink): Promise<Recovered> {
     const { fileSystem, inflater } = this.#tools;
     const options = this.#options;
+    this.#isWhole = false;
     const recovered = await recover(
       fileSystem,
       options.folders,
@@ -203,7 +207,19 @@ export class Storage implements ServerStorage {
       inflater,
     );
     this.#snapshotZxid = recovered.snapshotZxid;
+    this.#isWhole = true;
     return recovered;
+  }
+
+  /** Replaces all logs and snapshots by one of `source`. Returns where they are kept; see `replaceDamaged`. */
+  async repair(source: SnapshotSource, wallMs: number): Promise<string[]> {
+    const { folders, snapshot } = this.#options;
+    const name = snapshotName(source.zxid, snapshot.compression);
+    const write = (): Promise<unknown> => this.#writeSnapshot(source, true);
+    const kept = await replaceDamaged(this.#tools.fileSystem, folders, wallMs, name, write);
+    this.#isWhole = true;
+    await this.refreshSizes();
+    return kept;
   }
 
   /** Appends a transaction that is already encoded. `body` is copied. */
@@ -336,6 +352,8 @@ export class Storage implements ServerStorage {
   }
 
   async purge(retain: number): Promise<string[]> {
+    // Older files may be all that is left to go back to.
+    if (!this.#isWhole) return [];
     // A snapshot newer than the loaded one could not be used although it looks complete, or is still being
     // written.
     const loaded = this.#snapshotZxid;

@@ -5,10 +5,12 @@ import { keepCommitted } from "../../core/peer/peerData.ts";
 import { TreeLoader } from "../../core/server/upkeep/treeLoader.ts";
 import type { SessionTimeouts } from "../../core/sessions/sessionTimeouts.ts";
 import { ServerMetrics } from "../../core/stats/serverMetrics.ts";
+import { isDamage } from "../../core/storage/damage.ts";
 import type { Recovered } from "../../core/storage/recovery.ts";
 import type { ServerStorage } from "../../core/storage/storage.ts";
 import { DataTree } from "../../core/tree/dataTree.ts";
 import { CommittedLog } from "../../core/storage/committedLog.ts";
+import type { ZabraError } from "../../core/zabraError.ts";
 import type { ServerConfig } from "../config/serverConfig.ts";
 import { StartTimes } from "../time/startTimes.ts";
 
@@ -21,13 +23,15 @@ export interface LoadedData {
   readonly loader: TreeLoader;
   /** Only filled in an ensemble. */
   readonly committedLog: CommittedLog;
-  /** Result of reading the disk. Null for a server that keeps its data in memory. */
+  /** Result of reading the disk. Null for a server that keeps its data in memory, or whose data is damaged. */
   readonly recovered: Recovered | null;
+  /** Why the data of a member cannot be read. The other members may replace it. Null if it is whole. */
+  readonly damage: ZabraError | null;
 }
 
 /**
  * Reads the snapshot and the logs into a new tree, and repairs what a killed server left incomplete. Rejects
- * with ZabraError if a repair would lose data. In memory, the tree starts empty.
+ * with ZabraError if that would lose data, except for the `damage` of a member. In memory, the tree starts empty.
  *
  * @param begun Called before anything is read. The loader tells how far it is.
  */
@@ -48,10 +52,18 @@ export async function loadData(
   loader.onSnapshotLoaded = () => times.snapshotLoaded();
   const committedLog = new CommittedLog(disk.commitLogCount);
   if (ensemble !== null) loader.onTxn = keepCommitted(committedLog);
-  const recovered = await storage.recover(loader, loader);
+  let recovered: Recovered | null = null;
+  let damage: ZabraError | null = null;
+  try {
+    recovered = await storage.recover(loader, loader);
+  } catch (error) {
+    if (ensemble === null || !isDamage(error)) throw error;
+    damage = error;
+  }
   if (recovered === null) tree.reset();
   const metrics = new ServerMetrics(Math.random);
   if (exporter !== null) metrics.export();
   if (recovered !== null) times.loaded(metrics, recovered, loader.mismatchCount);
-  return { tree, timeouts, lastZxid: recovered?.lastZxid ?? 0n, metrics, loader, committedLog, recovered };
+  const lastZxid = recovered?.lastZxid ?? 0n;
+  return { tree, timeouts, lastZxid, metrics, loader, committedLog, recovered, damage };
 }

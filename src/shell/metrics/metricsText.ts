@@ -16,6 +16,8 @@ export interface ScrapeSource {
   /** The answer to `/readyz`. */
   health(): HealthAnswer;
   certificateEnds(): CertificateEnds;
+  /** How often the member has repaired its data. Null or absent unless the server is one. */
+  repairCount?(): number | null;
   /** Null with metricsProvider.exportJvmInfo=false. The names `jvm_*` and `process_*` are then left out. */
   readonly gc: GcTimes | null;
 }
@@ -30,6 +32,14 @@ export function* scrape(source: ScrapeSource): Generator<string> {
   const metrics = source.metrics();
   if (metrics !== null) yield* metricsText(metrics);
   yield* healthText(source.health(), source.certificateEnds());
+  const repairs = source.repairCount?.() ?? null;
+  if (repairs !== null)
+    yield singleText(
+      "zabra_repairs",
+      "gauge",
+      repairs,
+      "How often this member has repaired its damaged data",
+    );
   if (metrics !== null) yield* latenciesText(metrics);
   if (source.gc !== null) yield* processText(source.gc);
 }

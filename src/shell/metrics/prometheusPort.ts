@@ -46,6 +46,7 @@ export async function openMetrics(source: OperationsSource): Promise<MetricsPort
     metrics: () => machines.metrics,
     health: () => readiness(source.health()),
     certificateEnds: () => source.health().certificateEnds(),
+    repairCount: () => machines.peer?.repairCount ?? null,
     gc,
   };
   for (const method of ["GET", "POST"] as const)

@@ -1,5 +1,6 @@
 import { join } from "node:path";
 import { PeerData } from "../../core/peer/peerData.ts";
+import { admitDamage, readRepairs, unrepaired } from "../../core/storage/damage.ts";
 import { loadEpochs } from "../../core/storage/epochFiles.ts";
 import type { FileSystem } from "../../core/storage/fileSystem.ts";
 import { Storage, type ServerStorage } from "../../core/storage/storage.ts";
@@ -33,12 +34,18 @@ export async function openMember(
   if (!(storage instanceof Storage) || fileSystem === null)
     throw new Error("a member of an ensemble needs a disk");
   const { disk, limits, sessions } = config;
-  const { tree, timeouts, committedLog, loader, lastZxid, metrics } = loaded;
+  const { tree, timeouts, committedLog, loader, lastZxid, metrics, damage } = loaded;
   const folder = join(disk.dataDir, "version-2");
-  const epochs = await loadEpochs(fileSystem, folder, lastZxid);
+  if (damage !== null && !hasQuorumOfOthers(ensemble))
+    throw unrepaired(damage, "the other voters are no majority without it");
+  const epochs = await (damage === null
+    ? loadEpochs(fileSystem, folder, lastZxid)
+    : admitDamage(fileSystem, folder, damage));
   const warning = olderListWarning(ensemble, disk.dataDir, tree);
   if (warning !== null) log.warn(warning);
   const data = new PeerData(tree, timeouts, committedLog, loader, epochs, lastZxid);
+  data.repairsMs = await readRepairs(fileSystem, folder);
+  if (damage !== null) data.lose(damage);
   // Like Apache, keeps a copy of zoo.cfg, because reconfigurations change the file.
   if (ensemble.reconfigEnabled && ensemble.isStatic && ensemble.configFile !== null)
     backUpConfig(ensemble.configFile, log);
@@ -59,4 +66,10 @@ export async function openMember(
     { storage, fileSystem },
     host(data),
   );
+}
+
+/** Whether the others can have a leader without this member. An oracle lets one of two voters lead alone. */
+function hasQuorumOfOthers({ config, sid, oraclePath }: EnsembleConfig): boolean {
+  const others = new Set([...config.votingMembers].filter((voter) => voter !== sid));
+  return config.containsQuorum(others) || (oraclePath !== null && others.size === 1);
 }

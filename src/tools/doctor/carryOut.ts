@@ -2,6 +2,7 @@ import { syncFile } from "../transfer/syncFile.ts";
 import { constants, existsSync } from "node:fs";
 import { chown, copyFile, mkdir, rename, stat, writeFile } from "node:fs/promises";
 import { basename, dirname, join } from "node:path";
+import { keptFolderName } from "../../core/storage/keepDamaged.ts";
 import { errorText } from "../../core/thrown.ts";
 import { ZabraError } from "../../core/zabraError.ts";
 import { FolderLock } from "../../shell/disk/folderLock.ts";
@@ -19,10 +20,8 @@ export async function carryOut(
   steps: readonly RepairStep[],
   nowMs: number,
 ): Promise<string[]> {
-  const folderOf = (path: string, timeMs: number): string => {
-    const time = new Date(timeMs).toISOString().slice(0, 19).replaceAll(":", "-");
-    return join(dirname(dirname(path)), `before-repair-${time}`);
-  };
+  const folderOf = (path: string, timeMs: number): string =>
+    join(dirname(dirname(path)), keptFolderName(timeMs));
   // An earlier repair may have the same time, also because a clock was set back.
   let timeMs = nowMs;
   while (steps.some(({ path }) => existsSync(folderOf(path, timeMs)))) timeMs += 1000;

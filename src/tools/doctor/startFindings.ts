@@ -1,5 +1,6 @@
 import { existsSync } from "node:fs";
 import { formatHex } from "../../../protocol/longs.ts";
+import { isDamage } from "../../core/storage/damage.ts";
 import { snapshotZxid } from "../../core/storage/fileNames.ts";
 import { describeEnd } from "../../core/storage/txnLogFormat.ts";
 import type { StartWarning } from "../../core/storage/storageInterfaces.ts";
@@ -80,8 +81,11 @@ function nextOf({ place, error, plan, isRunning }: Refusal): string {
       `if the snapshots are in another folder: zabra doctor <dataDir> --logs ${shellWord(place.dataLogDir)}; ` +
       `if there never was one: ${asOwner(place)}zabra -Dzookeeper.snapshot.trust.empty=true ${place.startWords}, once`
     );
-  if (plan !== null)
-    return `zabra doctor ${place.words} --repair, unless a backup or another disk has the file: it shows its changes and asks first`;
+  const repair = `zabra doctor ${place.words} --repair, unless a backup or another disk has the file: it shows its changes and asks first`;
+  // After --repair a member votes, although it may lack what it has acknowledged.
+  if (plan !== null && place.isMember && isDamage(error))
+    return `start it: it repairs itself once a majority without it has a leader. If that cannot be, or it refuses: ${repair}`;
+  if (plan !== null) return repair;
   const { snapshots, logs } = place.folders;
   const { code, file, advice } = error instanceof ZabraError ? error : {};
   if (code !== "MIXED_FOLDERS") return advice || "see the message of the server";

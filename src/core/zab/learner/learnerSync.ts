@@ -184,7 +184,7 @@ export class LearnerSync {
 
   #onLeaderInfo({ type, zxid }: QuorumPacket): void {
     if (type !== PacketType.LEADERINFO) return this.#fail(`${packetTypeName(type)} instead of LEADERINFO`);
-    const { acceptedEpoch, currentEpoch } = this.#state;
+    const { acceptedEpoch, currentEpoch, isDamaged = false } = this.#state;
     this.#epoch = epochOf(zxid);
     if (this.#epoch < acceptedEpoch)
       return this.#fail(
@@ -193,7 +193,7 @@ export class LearnerSync {
     if (this.#isAheadOfLeader()) return this.#fail("the leader has not all that this server has logged");
     if (this.#epoch === acceptedEpoch) return this.#ackEpoch(-1);
     this.#phase = "accepting";
-    const done = this.#onDisk(() => this.#ackEpoch(currentEpoch));
+    const done = this.#onDisk(() => this.#ackEpoch(isDamaged ? -1 : currentEpoch));
     this.#history.writeEpoch("accepted", this.#epoch, done);
   }
 
@@ -212,6 +212,7 @@ export class LearnerSync {
 
   /**
    * Sends ACKEPOCH. `currentEpoch` is -1 if the epoch was accepted before, so that it does not count twice.
+   * It is also -1 for a damaged server: a quorum without it must show that the leader lacks nothing.
    */
   #ackEpoch(currentEpoch: number): void {
     this.#phase = "choosing";
