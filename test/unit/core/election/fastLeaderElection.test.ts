@@ -93,6 +93,26 @@ class Subject {
 }
 
 describe("fast leader election", () => {
+  it("does not lead without data, although its followers from before a restart still name it", () => {
+    for (const [zxid, decisions] of [
+      [5n, [[PeerState.LEADING, 2n]]],
+      [-1n, []],
+    ] as const) {
+      const subject = new Subject(2n, { zxid }).look();
+      for (const sid of [1n, 3n]) subject.hear(sid, { leader: 2n, state: PeerState.FOLLOWING });
+      expect(subject.decisions).to.deep.equal(decisions);
+    }
+  });
+
+  it("asks every two seconds at least while it has no data, because nobody tells it of a leader", () => {
+    const { election } = new Subject(2n, { zxid: -1n }).look();
+    for (let count = 0; count < 10; count++) {
+      const nowMs = election.deadlineMs;
+      election.tick(nowMs);
+      expect(election.deadlineMs - nowMs).to.be.within(200, 2000);
+    }
+  });
+
   it("proposes itself to every other voter, with its zxid, round and epoch and the committed config", () => {
     const subject = new Subject().look();
     expect(subject.sent.map(([, { state, config }]) => [state, config])).to.deep.equal([

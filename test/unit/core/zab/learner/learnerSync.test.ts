@@ -173,6 +173,16 @@ describe("a learner until it is up to date", () => {
     ).to.equal(1);
   });
 
+  it("does not count for a new epoch while its data is damaged, but keeps its promises", () => {
+    const damaged = { isDamaged: true, needsSnapshot: true, lastLoggedZxid: -1n };
+    const subject = new Subject(damaged).take(PacketType.LEADERINFO, zxidOf(2, 0));
+    expect(subject.said()).to.include("disk: acceptedEpoch 2");
+    const { data } = QuorumPacket.decode(subject.sent[1]);
+    expect(AckEpoch.decode(data ?? Buffer.alloc(0)).currentEpoch).to.equal(-1);
+    const older = new Subject({ ...damaged, acceptedEpoch: 3 }).hear(PacketType.LEADERINFO, zxidOf(2, 0));
+    expect(older.done.at(-1)).to.match(/^fail: the leader's epoch 2 is older than 3/);
+  });
+
   it("does not count again for an epoch that it had already accepted, and refuses an older one", () => {
     const again = new Subject({ acceptedEpoch: 2 }).hear(PacketType.LEADERINFO, zxidOf(2, 0));
     expect(AckEpoch.decode(QuorumPacket.decode(again.sent[1]).data ?? Buffer.alloc(0)).currentEpoch).to.equal(
