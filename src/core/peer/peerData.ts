@@ -68,8 +68,8 @@ export class PeerData {
   }
 
   /**
-   * Gives up what was read from damaged files. The member has an empty tree and the zxid -1, with which it has
-   * no vote, until a leader has sent it a snapshot. `admitDamage` must have allowed that.
+   * Gives up what was read from damaged files. The member has an empty tree and the zxid -1, with which it
+   * has no vote, until a leader has sent it a snapshot. `admitDamage` must have allowed that.
    */
   lose(damage: ZabraError): void {
     this.damage = damage;

@@ -226,7 +226,9 @@ export class PeerDisk {
     await streamSnapshot(tree.snapshot(0n, timeouts), signature, write, () => this.#host.nextSlice());
   }
 
-  /** Reads the tree from disk. Returns its last zxid, or -1 if the files are damaged and wait for a repair. */
+  /**
+   * Reads the tree from disk. Returns its last zxid, or -1 if the files are damaged and wait for a repair.
+   */
   async #recover(): Promise<bigint> {
     const { loader } = this.#data;
     let { damage } = this.#data;

@@ -32,9 +32,9 @@ export function unrepaired(damage: ZabraError, why: string): ZabraError {
 }
 
 /**
- * Decides whether a member with damaged data may wait for its repair, and returns its epochs. It may if they are
- * whole, since they are its promises to the leaders, and if it has had fewer than `repairsMax` repairs. Else
- * this throws the damage with the reason. It changes no file.
+ * Decides whether a member with damaged data may wait for its repair, and returns its epochs. It may if they
+ * are whole, since they are its promises to the leaders, and if it has had fewer than `repairsMax` repairs.
+ * Else this throws the damage with the reason. It changes no file.
  */
 export async function admitDamage(
   disk: FileSystem,

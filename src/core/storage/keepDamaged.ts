@@ -13,9 +13,9 @@ export function keptFolderName(wallMs: number): string {
 }
 
 /**
- * Replaces damaged data by one new snapshot, and keeps all earlier snapshots and logs. They stay in place until
- * the new snapshot is on disk. So a start at any moment, also one of Apache, finds the damage or the whole new
- * state. Returns the folders that have the old files. Throws ZabraError.
+ * Replaces damaged data by one new snapshot, and keeps all earlier snapshots and logs. They stay in place
+ * until the new snapshot is on disk. So a start at any moment, also one of Apache, finds the damage or the
+ * whole new state. Returns the folders that have the old files. Throws ZabraError.
  *
  * @param name Of the new snapshot, which `write` writes durably.
  */

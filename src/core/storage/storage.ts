@@ -211,7 +211,9 @@ export class Storage implements ServerStorage {
     return recovered;
   }
 
-  /** Replaces all logs and snapshots by one of `source`. Returns where they are kept; see `replaceDamaged`. */
+  /**
+   * Replaces all logs and snapshots by one of `source`. Returns where they are kept; see `replaceDamaged`.
+   */
   async repair(source: SnapshotSource, wallMs: number): Promise<string[]> {
     const { folders, snapshot } = this.#options;
     const name = snapshotName(source.zxid, snapshot.compression);

@@ -23,7 +23,9 @@ export interface LoadedData {
   readonly loader: TreeLoader;
   /** Only filled in an ensemble. */
   readonly committedLog: CommittedLog;
-  /** Result of reading the disk. Null for a server that keeps its data in memory, or whose data is damaged. */
+  /**
+   * Result of reading the disk. Null for a server that keeps its data in memory, or whose data is damaged.
+   */
   readonly recovered: Recovered | null;
   /** Why the data of a member cannot be read. The other members may replace it. Null if it is whole. */
   readonly damage: ZabraError | null;
@@ -31,7 +33,8 @@ export interface LoadedData {
 
 /**
  * Reads the snapshot and the logs into a new tree, and repairs what a killed server left incomplete. Rejects
- * with ZabraError if that would lose data, except for the `damage` of a member. In memory, the tree starts empty.
+ * with ZabraError if that would lose data, except for the `damage` of a member. In memory, the tree starts
+ * empty.
  *
  * @param begun Called before anything is read. The loader tells how far it is.
  */

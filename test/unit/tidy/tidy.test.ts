@@ -156,6 +156,14 @@ describe("the repository", () => {
     expect(missing).to.deep.equal([]);
   });
 
+  it("has the tests that the register of bugs names", () => {
+    const titles = filesOf(["test"], ".test.ts").flatMap((file) => textOf(file).match(/(it|describe)\(.*/g));
+    const [, register] = textOf("docs/reliability.md").split("## Bugs that were found");
+    const named = Array.from(register.matchAll(/`([^`]+)` \|$/gm), ([, words]) => words);
+    expect(named).to.have.length.above(5);
+    expect(named.filter((words) => !titles.some((title) => title?.includes(words)))).to.deep.equal([]);
+  });
+
   it("names a test or the code for each difference from Apache", () => {
     const rows = textOf("test/differences.md");
     const unnamed = textOf("docs/differences.md")
