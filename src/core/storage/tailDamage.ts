@@ -23,6 +23,8 @@ export interface TailFindings {
   readonly lastZxidBehind: bigint;
   /** Whether a whole sector, or the part of it that is in the damage, contains only zeros. */
   readonly sectorMissing: boolean;
+  /** Whether one flipped bit explains the bad record before the good ones, and no lost sector does. */
+  readonly isFlipped: boolean;
 }
 
 export const noTail: TailFindings = {
@@ -31,6 +33,7 @@ export const noTail: TailFindings = {
   firstZxidBehind: 0n,
   lastZxidBehind: 0n,
   sectorMissing: false,
+  isFlipped: false,
 };
 
 /**
@@ -64,7 +67,12 @@ export function inspectTail(
     at = next;
   }
   const sectorMissing = hasMissingSector(bytes, damageEnd, fileOffset);
-  return { bytes: end, recordsBehind, firstZxidBehind, lastZxidBehind, sectorMissing };
+  const wrong = recordsBehind === 0 ? [] : flippedPlaces(bytes.subarray(0, damageEnd));
+  const isFlipped = wrong.some((place) => {
+    const start = place - ((fileOffset + place) % sectorBytes);
+    return !isZero(bytes, Math.max(0, start), Math.min(bytes.length, start + sectorBytes));
+  });
+  return { bytes: end, recordsBehind, firstZxidBehind, lastZxidBehind, sectorMissing, isFlipped };
 }
 
 /** Returns the end of the good record at `at`, or -1. */
@@ -75,6 +83,34 @@ function recordEnd(bytes: Uint8Array, view: DataView, at: number, end: number, b
   const bodyEnd = at + recordHeadBytes + length;
   if (bodyEnd >= end || bytes[bodyEnd] !== endOfRecord) return -1;
   return adler32(bytes, at + recordHeadBytes, bodyEnd) === view.getUint32(at + 4) ? bodyEnd + 1 : -1;
+}
+
+/** Adler-32 is two sums modulo this prime: of the bytes, and of each byte times its distance from the end. */
+const adlerPrime = 65_521;
+
+/**
+ * Returns each place at which a change makes a good record of these bytes: of one byte around the body, or of
+ * one bit in it.
+ */
+function flippedPlaces(record: Uint8Array): number[] {
+  const bodyEnd = record.length - 1;
+  if (bodyEnd < recordHeadBytes + bodyBytesMin) return [];
+  const head = new DataView(new ArrayBuffer(recordHeadBytes));
+  head.setUint32(4, adler32(record, recordHeadBytes, bodyEnd));
+  head.setInt32(8, bodyEnd - recordHeadBytes);
+  const wrong = record[bodyEnd] === endOfRecord ? [] : [bodyEnd];
+  for (let at = 0; at < recordHeadBytes; at++) if (record[at] !== head.getUint8(at)) wrong.push(at);
+  if (wrong.length === 1) return wrong;
+  if (wrong.some((at) => at < 4 || at >= 8)) return [];
+  const stored = new DataView(record.buffer, record.byteOffset, recordHeadBytes);
+  const lacks = (at: number, sum: number): boolean =>
+    (stored.getUint16(at) - head.getUint16(at) - sum) % adlerPrime === 0;
+  const places: number[] = [];
+  for (let bit = 1; bit < 256; bit *= 2)
+    for (const change of [bit, -bit].filter((each) => lacks(6, each)))
+      for (let at = recordHeadBytes; at < bodyEnd; at++)
+        if ((record[at] ^ bit) - record[at] === change && lacks(4, change * (bodyEnd - at))) places.push(at);
+  return places;
 }
 
 /**
@@ -100,14 +136,16 @@ export type TailVerdict = "clean" | "torn" | "damaged";
  * transactions.
  *
  *     no good records follow                  torn, unless a checksum is wrong and no sector is missing
+ *     good records follow a flipped bit       damaged, although zeros in its data look like a missing sector
  *     good records follow, a sector missing   torn, if one unsynced batch can contain them all
  *     good records follow otherwise           damaged
  *
  * A write that was not synced may lose any of its sectors. In space that was never written before, these are
- * zeros. A length beyond the end of the file always counts as torn, because Apache starts with it
+ * zeros. A length beyond the end of the file counts as torn otherwise, because Apache starts with it
  * (test/golden/disk/damaged_len_beyond).
  */
 export function judgeTail(end: LogEnd, tail: TailFindings): TailVerdict {
+  if (tail.isFlipped) return "damaged";
   const oneBatch = tail.sectorMissing && tail.recordsBehind <= batchTxnsMax;
   switch (end.kind) {
     case "end":

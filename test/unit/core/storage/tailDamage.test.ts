@@ -31,6 +31,36 @@ async function judge(count: number, damage: (bytes: Uint8Array) => Uint8Array | 
 const recordAt = (index: number): number => 16 + index * recordBytes;
 
 describe("the end of a log", () => {
+  it("is damaged by any flipped bit of a record before others, although its data looks like a lost sector", async () => {
+    const disk = new SimulatedDisk();
+    await disk.makeDirectory(directory);
+    const options = { directory, preAllocBytes: 0, forceSync: true, sizeLimitBytes: 0 };
+    const writer = new LogWriter(disk, options, { onSynced: () => undefined, onFatal: () => undefined });
+    const body = makeBody(1n, 1, 1100, 0).fill(7, 1100);
+    for (const [i, each] of [body, makeBody(2n, 1, 10, 1)].entries()) appendTxn(writer, BigInt(i + 1), each);
+    await writer.close();
+    const file = await disk.open(`${directory}/log.1`, "r");
+    const bytes = new Uint8Array(await file.size());
+    await file.read(bytes, bytes.length, 0);
+    const read = async (target: Uint8Array, length: number, at: number): Promise<number> => {
+      target.set(bytes.subarray(at, at + length));
+      return Math.min(length, bytes.length - at);
+    };
+    const torn: string[] = [];
+    for (let at = 16; at <= 16 + 12 + body.length; at += at < 70 || at > 1110 ? 1 : 104)
+      for (let bit = 1; bit < 256; bit *= 2) {
+        bytes[at] ^= bit;
+        const { end, tail } = await readLog(
+          { read, size: async () => bytes.length },
+          1 << 20,
+          () => undefined,
+        );
+        if (judgeTail(end, tail) !== "damaged") torn.push(`${bit} at ${at}`);
+        bytes[at] ^= bit;
+      }
+    expect(torn).to.deep.equal([]);
+  });
+
   const cases: [
     what: string,
     count: number,
