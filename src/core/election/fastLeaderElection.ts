@@ -158,7 +158,8 @@ export class FastLeaderElection {
       if (notification.state === PeerState.LOOKING) this.#early.put(sid, notification, nowMs);
       return;
     }
-    if (notification.state === PeerState.LOOKING) this.#reluctance?.heard(sid);
+    // A server without data helps to no quorum.
+    if (notification.state === PeerState.LOOKING && notification.zxid !== -1n) this.#reluctance?.heard(sid);
     this.#count(sid, notification, nowMs);
     this.#hearOwn(nowMs);
   }

@@ -104,6 +104,18 @@ describe("fast leader election", () => {
     }
   });
 
+  it("does not stand with a tree in doubt because a server without data looks, too", () => {
+    for (const [zxid, count] of [
+      [4n, 1],
+      [-1n, 0],
+    ] as const) {
+      const subject = new Subject(3n, { isInDoubt: true }).look();
+      subject.hear(1n, { zxid });
+      subject.election.tick(6000);
+      expect(subject.stoodInDoubtCount).to.equal(count);
+    }
+  });
+
   it("asks every two seconds at least while it has no data, because nobody tells it of a leader", () => {
     const { election } = new Subject(2n, { zxid: -1n }).look();
     for (let count = 0; count < 10; count++) {
