@@ -46,9 +46,25 @@ export class FreshReads {
     this.#reads.provenTicket = proven;
     for (let next = this.#waiting.first(); next !== null && next.ticket <= proven;) {
       this.#waiting.shift();
-      this.#reads.drain(next.connection);
+      this.#answer(next.connection);
       next = this.#waiting.first();
     }
+  }
+
+  /**
+   * Long reads beyond the limit of a turn wait for the next one, unless a write of their connection waits, or
+   * may come out of the request throttle: it must not overtake them.
+   */
+  #answer(connection: ClientConnection): void {
+    const { long } = this.#reads;
+    const first = connection.peek();
+    const isLate = first?.isHeld === true && long.mustWait(first.type);
+    const isThrottled = this.#server.options.requestThrottle.maxRequests > 0;
+    if (!isLate || isThrottled || connection.heldCount < connection.waitingCount)
+      return this.#reads.drain(connection);
+    long.wait(connection);
+    connection.holdsTooMuch = true;
+    this.#server.connections.pause(connection);
   }
 }
 

@@ -113,6 +113,21 @@ describe("ZooKeeperServer: linearizableReads", () => {
     }
   });
 
+  it("leaves long lists beyond the limit of a turn to the next one", () => {
+    const proofs = { asked: 0, proven: 0, ask: () => ++proofs.asked };
+    const harness = new CoreHarness({ linearizableReads: true, role: { ...leaderRole(), proofs } });
+    const clients = Array.from({ length: 8 }, () => harness.session());
+    for (const letter of "abc") clients[0].create(`/${letter.repeat(100_000)}`);
+    for (const client of clients) client.send(OpCode.getChildren, { path: "/", watch: false });
+    proofs.proven = proofs.asked;
+    harness.server.freshReads?.proved();
+    harness.pump();
+    expect(clients.flatMap(answers)).to.have.length(4);
+    harness.advance(0);
+    expect(clients.flatMap(answers)).to.have.length(4);
+    expect(clients.filter(({ connection }) => connection.paused)).to.deep.equal([]);
+  });
+
   it("is off by default", () => {
     const { client, sent } = learning({ linearizableReads: false });
     const xid = exists(client, "/");
