@@ -193,6 +193,7 @@ describe("the control of zabra dev", () => {
     expect(await wrong("POST", "/sessions/0x1234/expire")).to.match(/^there is no session 0x1234/);
     expect(await wrong("POST", "/rollback/99")).to.match(/^there is no checkpoint 99/);
     expect(await wrong("POST", "/servers/4/stop")).to.equal("there is no server 4, only 1");
+    expect((await dev.call("POST", "/servers/abc/stop")).status).to.equal(400);
     expect(await wrong("POST", "/clock/advance?ms=1000")).to.match(/virtual/);
   });
 

@@ -79,6 +79,7 @@ function wholeNumber(text: string | null, name: string): number {
   throw new ZabraError(
     `${name} is ${text === null ? "missing" : JSON.stringify(text)}`,
     "write a whole number",
+    { code: "BAD_REQUEST" },
   );
 }
 
