@@ -1,4 +1,5 @@
-// Logs in by Kerberos as users do, with a KDC of its own on the loopback: npx tsx compat/kerberos/check.ts [word of a check]
+// Logs in by Kerberos as users do, with a KDC of its own on the loopback: npx tsx compat/kerberos/check.ts
+// [word of a check]
 import { execFile, execFileSync } from "node:child_process";
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { createServer, type AddressInfo } from "node:net";
@@ -11,6 +12,7 @@ import { check as checkAny, end } from "../ensemble/checks.ts";
 import { pause, Place } from "../ensemble/members.ts";
 import { Launched, type LaunchOptions } from "../folders/launched.ts";
 import { Realm, realmName } from "./realm.ts";
+import { loginsLeaveNothing } from "./growth.ts";
 import { loginsDoNotDelay } from "./silentKdc.ts";
 import { newKeyIsFound, ticketsAreRenewed } from "./tickets.ts";
 
@@ -187,6 +189,7 @@ await check("key tabs: a new key counts without a restart", () =>
 
 await check("tickets: are renewed by the key tab", () => ticketsAreRenewed(realm));
 await check("tickets: fit a new key of another server", () => newKeyIsFound(realm));
+await check("logins: leave no memory outside the heap", () => loginsLeaveNothing(realm));
 
 const own = {
   "quorum.auth.enableSasl": "true",

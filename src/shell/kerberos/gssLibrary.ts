@@ -2,7 +2,6 @@
 export interface Koffi {
   load(path: string | null): { func(definition: string): (...words: readonly unknown[]) => unknown };
   struct(name: string, members: Readonly<Record<string, string>>): unknown;
-  view(pointer: unknown, bytes: number): ArrayBuffer;
 }
 
 /** By whose name this server accepts or begins logins, and the files that prove it. */
@@ -65,6 +64,8 @@ type GssCall = (...words: readonly unknown[]) => number;
 export class GssLibrary {
   readonly #koffi: Koffi;
   readonly #calls: ReadonlyMap<string, GssCall>;
+  /** koffi's own ways cost memory outside the heap: a view until it is collected, `decode` for ever. */
+  readonly #copy: (...words: readonly unknown[]) => unknown;
   readonly #contexts = new Map<number, Slot>();
   /** By their JSON. The library itself reads the key tab of an acceptor at each login. */
   readonly #identities = new Map<string, Slot>();
@@ -76,6 +77,7 @@ export class GssLibrary {
     // A worker's process.env is a copy, which the library does not see.
     const set = koffi.load(null).func("int setenv(const char *name, const char *value, int replaces)");
     for (const [name, value] of Object.entries(environment)) set(name, value, 1);
+    this.#copy = koffi.load(null).func("void memcpy(uint8_t *to, const void *from, size_t count)");
     koffi.struct("GssBuffer", { length: "size_t", value: "void *" });
     koffi.struct("GssOid", { length: "uint32_t", elements: "const uint8_t *" });
     koffi.struct("GssOidSet", { count: "size_t", elements: "GssOid *" });
@@ -350,9 +352,8 @@ export class GssLibrary {
 
   /** Copies what the library has allocated, and frees it. */
   #take(buffer: GssBuffer): Uint8Array {
-    const length = Number(buffer.length);
-    const bytes =
-      length === 0 ? new Uint8Array(0) : new Uint8Array(this.#koffi.view(buffer.value, length)).slice();
+    const bytes = new Uint8Array(Number(buffer.length));
+    if (bytes.length > 0) this.#copy(bytes, buffer.value, bytes.length);
     if (buffer.value !== null) this.#call("releaseBuffer", [0], buffer);
     return bytes;
   }
