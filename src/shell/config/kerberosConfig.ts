@@ -1,6 +1,6 @@
 import type { JaasEntry } from "../../core/auth/sasl/jaasSyntax.ts";
 import type { Krb5Login } from "../../core/auth/sasl/krb5LoginModule.ts";
-import { ZabraError } from "../../core/zabraError.ts";
+import { ZabraError, type Words } from "../../core/zabraError.ts";
 import type { Settings } from "./typedValues.ts";
 
 /** Settings of Kerberos that do not belong to one login. */
@@ -79,12 +79,13 @@ export function kerberosLogin(
   entries: readonly JaasEntry[],
   file: string,
   section: string,
-  read: (entry: JaasEntry) => Krb5Login | string,
+  read: (entry: JaasEntry) => Krb5Login | Words,
 ): Krb5Login | null {
   const entry = entries.find(({ kind }) => kind === "kerberos");
   if (entry === undefined) return null;
   const login = read(entry);
-  if (typeof login !== "string") return login;
-  const message = `${file} line ${entry.line}: section ${section} logs in by Kerberos, but ${login}`;
-  throw new ZabraError(message);
+  if ("principal" in login) return login;
+  throw new ZabraError(...login).after(
+    `${file} line ${entry.line}: section ${section} logs in by Kerberos, but `,
+  );
 }

@@ -8,11 +8,14 @@ import type { GssIdentity, GssReply, GssRequest } from "./gssLibrary.ts";
 import { GssThread, type GssOutcome } from "./gssThread.ts";
 
 const install = {
-  koffi:
-    "Kerberos needs the npm package koffi; install it: npm install koffi (for the single executable, in its folder)",
-  library:
-    "Kerberos needs the library libgssapi_krb5; install it: apt-get install libgssapi-krb5-2 (Debian, Ubuntu), or " +
-    "dnf install krb5-libs (Red Hat, Fedora)",
+  koffi: [
+    "Kerberos needs the npm package koffi",
+    "install it: npm install koffi (for the single executable, in its folder)",
+  ],
+  library: [
+    "Kerberos needs the library libgssapi_krb5",
+    "install it: apt-get install libgssapi-krb5-2 (Debian, Ubuntu), or dnf install krb5-libs (Red Hat, Fedora)",
+  ],
 };
 
 /** One side of logins by Kerberos: those that this server checks, or those that it begins. */
@@ -131,7 +134,7 @@ export class GssLogin {
 }
 
 function resultOf(outcome: GssOutcome, own: GssIdentity): GssResult {
-  if (!outcome.ok) return { ok: false, reason: kerberosAdvice(outcome.reason, own) };
+  if (!outcome.ok) return { ok: false, reason: kerberosAdvice(outcome.reason, own).join("; ") };
   return { ok: true, bytes: outcome.reply.bytes, peer: outcome.reply.name };
 }
 
@@ -142,9 +145,10 @@ async function ask(thread: GssThread, request: GssRequest, login: Krb5Login): Pr
   const source = login.usesKeyTab
     ? `the key tab ${login.keyTab ?? "of the system"}`
     : `the ticket cache ${login.ticketCache ?? "of the system"}`;
-  const message =
-    missing === undefined
-      ? `cannot log in by Kerberos as ${login.principal ?? "anybody"} with ${source}: ${kerberosAdvice(reason, login)}`
-      : `${install[missing]}${reason === "" ? "" : `: ${reason}`}`;
-  throw new ZabraError(message);
+  if (missing !== undefined) {
+    const [needs, advice] = install[missing];
+    throw new ZabraError(needs, reason === "" ? advice : `${advice}: ${reason}`);
+  }
+  const who = `cannot log in by Kerberos as ${login.principal ?? "anybody"} with ${source}: `;
+  throw new ZabraError(...kerberosAdvice(reason, login)).after(who);
 }

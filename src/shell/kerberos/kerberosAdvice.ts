@@ -1,3 +1,5 @@
+import type { Words } from "../../core/zabraError.ts";
+
 /** Whose keys a call has used. */
 export interface KeyOwner {
   /** Null for that of the ticket cache. */
@@ -36,7 +38,7 @@ const advice: readonly (readonly [RegExp, (own: KeyOwner) => string])[] = [
 ];
 
 /** Takes the general part off the library's words, and says what to do. `own` is this server. */
-export function kerberosAdvice(reason: string, own: KeyOwner): string {
+export function kerberosAdvice(reason: string, own: KeyOwner): Words {
   const cause = reason.replace(
     /^(Unspecified GSS failure\. {2}Minor code may provide more information|No credentials were supplied, or the credentials were unavailable or inaccessible): (?=.)/,
     "",
@@ -46,12 +48,12 @@ export function kerberosAdvice(reason: string, own: KeyOwner): string {
     swapped(/key for (\S+) kvno \d+ in keytab \(request ticket server (\S+)\)$/.exec(cause)) ??
     [];
   if (asked !== tried)
-    return (
-      `the other end asks for ${asked}, and this server is ${tried}; the host must be the one by which it is ` +
-      "called, in the key tab and in the JAAS file"
-    );
+    return [
+      `the other end asks for ${asked}, and this server is ${tried}`,
+      "the host must be the one by which it is called, in the key tab and in the JAAS file",
+    ];
   const found = advice.find(([words]) => words.test(cause));
-  return found === undefined ? cause : `${cause}; ${found[1](own)}`;
+  return found === undefined ? [cause] : [cause, found[1](own)];
 }
 
 function swapped(found: RegExpExecArray | null): readonly string[] | null {

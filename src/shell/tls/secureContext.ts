@@ -41,7 +41,7 @@ export function buildSecureContextOptions(
     protocols.maxVersion === "TLSv1.2",
   );
   if (settings.keyStore === undefined || settings.keyStore.location === "") {
-    throw new ZabraError(`${prefix}keyStore.location is not set; TLS needs a key store`, "", {
+    throw new ZabraError(`${prefix}keyStore.location is not set`, "TLS needs a key store", {
       code: "ERR_TLS_SETTING",
     });
   }

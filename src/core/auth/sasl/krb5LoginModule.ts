@@ -1,3 +1,4 @@
+import type { Words } from "../../zabraError.ts";
 import type { JaasEntry } from "./jaasSyntax.ts";
 
 /** What a Krb5LoginModule of a JAAS section says about how to log in. */
@@ -15,11 +16,11 @@ export interface Krb5Login {
 }
 
 /**
- * Reads the options of a Krb5LoginModule, with the rules of Java's about what needs what. Returns a text
- * that says what is wrong and what to write if they do not fit together. The others have no effect:
+ * Reads the options of a Krb5LoginModule, with the rules of Java's about what needs what. Returns
+ * what is wrong and what to write if they do not fit together. The others have no effect:
  * `storeKey`, `isInitiator`, `doNotPrompt` and `refreshKrb5Config` say what is done here anyway.
  */
-export function readKrb5Login({ options }: JaasEntry): Krb5Login | string {
+export function readKrb5Login({ options }: JaasEntry): Krb5Login | Words {
   const isOn = (name: string): boolean => options.get(name)?.toLowerCase() === "true";
   const path = (name: string): string | null =>
     options.get(name)?.replace(/^file:(\/\/(?=\/))?/i, "") ?? null;
@@ -31,23 +32,26 @@ export function readKrb5Login({ options }: JaasEntry): Krb5Login | string {
     ticketCache: path("ticketCache"),
   };
   if (login.keyTab !== null && !login.usesKeyTab)
-    return "keyTab has no effect without useKeyTab=true; add that";
+    return ["keyTab has no effect without useKeyTab=true", "add that"];
   if (login.ticketCache !== null && !login.usesTicketCache)
-    return "ticketCache has no effect without useTicketCache=true; add that";
+    return ["ticketCache has no effect without useTicketCache=true", "add that"];
   if (!login.usesKeyTab && !login.usesTicketCache)
-    return 'nothing proves who this server is; add useKeyTab=true and keyTab="<path>"';
+    return ["nothing proves who this server is", 'add useKeyTab=true and keyTab="<path>"'];
   if (login.usesKeyTab && login.principal === null)
-    return 'a key tab needs a principal; add principal="<service>/<host>@<realm>"';
+    return ["a key tab needs a principal", 'add principal="<service>/<host>@<realm>"'];
   return login;
 }
 
 /** Like `readKrb5Login`, for a section by which others log in here. Only a key can check their tickets. */
-export function readKrb5Service(entry: JaasEntry): Krb5Login | string {
+export function readKrb5Service(entry: JaasEntry): Krb5Login | Words {
   const login = readKrb5Login(entry);
-  if (typeof login === "string") return login;
+  if (!("principal" in login)) return login;
   if (!login.usesKeyTab)
-    return 'others can only log in with a key tab; add useKeyTab=true and keyTab="<path>"';
+    return ["others can only log in with a key tab", 'add useKeyTab=true and keyTab="<path>"'];
   if (!/^[^/@]+\/[^/@]+(@[^/@]+)?$/.test(login.principal ?? ""))
-    return `the principal ${JSON.stringify(login.principal)} names no host; write <service>/<host>@<realm>`;
+    return [
+      `the principal ${JSON.stringify(login.principal)} names no host`,
+      "write <service>/<host>@<realm>",
+    ];
   return login;
 }

@@ -24,5 +24,5 @@ describe("the reason of a failed login by Kerberos", () => {
     ["Invalid token was supplied", /^Invalid token was supplied$/],
   ] as const)
     it(`says what to do about ${words.slice(-40)}`, () =>
-      expect(kerberosAdvice(words, own)).to.match(expected));
+      expect(kerberosAdvice(words, own).join("; ")).to.match(expected));
 });

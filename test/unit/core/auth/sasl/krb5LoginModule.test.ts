@@ -9,7 +9,8 @@ import {
 function read(options: string, reader = readKrb5Login): Krb5Login | string {
   const text = `S { com.sun.security.auth.module.Krb5LoginModule required ${options}; };`;
   const [entry] = parseJaas(text, "jaas.conf").sections.get("S") ?? [];
-  return reader(entry);
+  const found = reader(entry);
+  return "principal" in found ? found : found.join("; ");
 }
 
 const none = {
