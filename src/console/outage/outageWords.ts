@@ -12,7 +12,7 @@ export interface OutageWords {
 
 /** Says of a member without a leader how many answer, how many are needed, and who is silent since when. */
 export function searchWords(search: LeaderSearch, nowMs: number, hasObservers = false): OutageWords | null {
-  const { forMs, voters, needed, isQuorum, silent } = search;
+  const { forMs, voters, needed, isQuorum, silent, withoutData = [] } = search;
   if (isQuorum && forMs < electionMsMax) return null;
   const answering = voters - silent.length;
   const who = hasObservers ? "voting member" : "member";
@@ -20,9 +20,10 @@ export function searchWords(search: LeaderSearch, nowMs: number, hasObservers = 
   const need = needed === undefined ? "too few for a majority" : `a majority needs ${needed}`;
   const outcome = isQuorum ? "they are electing one" : `${need}, so nobody can write`;
   const silence = groupedByTime(silent, nowMs).map(([since, ids]) => ` ${silentWords(ids)} since ${since}.`);
+  const voteless = withoutData.map((id) => ` Member ${id} has no vote: its data is damaged or missing.`);
   return {
     lasting: `No leader for ${lastingWords(forMs)}.`,
-    rest: `${count}: ${outcome}.${silence.join("")}`,
+    rest: `${count}: ${outcome}.${[...voteless, ...silence].join("")}`,
   };
 }
 

@@ -2,6 +2,8 @@
 export class LeaderSearch {
   #sinceMs: number | null = null;
   readonly #heard = new Map<bigint, number>();
+  /** Servers whose last vote has said that their data is damaged or missing. */
+  readonly withoutData = new Set<bigint>();
 
   /** The member serves no clients. Further calls change nothing until `served`. */
   begin(nowMs: number): void {
@@ -13,8 +15,10 @@ export class LeaderSearch {
   }
 
   /** A vote of another server has arrived. */
-  heard(sid: bigint, nowMs: number): void {
+  heard(sid: bigint, nowMs: number, hasData = true): void {
     this.#heard.set(sid, nowMs);
+    if (hasData) this.withoutData.delete(sid);
+    else this.withoutData.add(sid);
   }
 
   forMs(nowMs: number): number {

@@ -156,7 +156,10 @@ export class QuorumPeer implements RoleOwner, LookingMember {
       };
     const others = Array.from(this.#config.committed.votingMembers).filter((voter) => voter !== sid);
     const silent = this.#search.silent(others, tickTimeMs);
-    return { state: "looking", forMs, silent, damage: this.#looking.repair.text };
+    const withoutData = others.filter(
+      (voter) => this.#search.withoutData.has(voter) && !silent.includes(voter),
+    );
+    return { state: "looking", forMs, silent, withoutData, damage: this.#looking.repair.text };
   }
 
   /** The vote for the present leader, as far as this server knows. */
@@ -184,7 +187,8 @@ export class QuorumPeer implements RoleOwner, LookingMember {
 
   /** A notification from `sid` has arrived. */
   heard(sid: bigint, notification: Notification): void {
-    if (this.addressesOf(sid) !== null) this.#search.heard(sid, this.#clock.monotonicMs);
+    if (this.addressesOf(sid) !== null)
+      this.#search.heard(sid, this.#clock.monotonicMs, notification.zxid !== -1n);
     this.#looking.heard(sid, notification);
     this.#act();
   }

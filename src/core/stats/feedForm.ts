@@ -222,6 +222,8 @@ export interface LeaderSearch {
   readonly isQuorum: boolean;
   /** How many have to answer. Missing if groups or weights decide. */
   readonly needed?: number;
+  /** Those that answer and do not vote, because their data is damaged or missing. Missing if none is. */
+  readonly withoutData?: readonly number[];
   /** The voters that do not answer, and for how long. */
   readonly silent: readonly { readonly id: number; readonly forMs: number }[];
 }

@@ -10,6 +10,8 @@ export interface LookingContact {
   readonly forMs: number;
   /** Voters that have not been heard since then. */
   readonly silent: readonly bigint[];
+  /** Other voters that answer and do not vote, because their data is damaged or missing. */
+  readonly withoutData?: readonly bigint[];
   /** What this member waits for if its data is damaged. Null or absent if it is whole. */
   readonly damage?: string | null;
 }

@@ -19,12 +19,16 @@ export function searchPicture(source: OperationsSource): LeaderSearch | null {
   });
   const answering = new Set(config.votingMembers);
   for (const { sid } of silent) answering.delete(sid);
+  const withoutData = [...(contact.withoutData ?? [])].filter((sid) => answering.has(sid));
+  if (own !== undefined && answering.has(own) && (contact.damage ?? null) !== null) withoutData.push(own);
+  for (const sid of withoutData) answering.delete(sid);
   const voters = config.votingMembers.size;
   return {
     forMs: Math.round(contact.forMs),
     voters,
     isQuorum: config.containsQuorum(answering),
     ...(config.hierarchy === null ? { needed: Math.floor(voters / 2) + 1 } : {}),
+    ...(withoutData.length === 0 ? {} : { withoutData: withoutData.map(Number).sort((a, b) => a - b) }),
     silent: silent.map(({ id, forMs }) => ({ id, forMs })).sort((a, b) => a.id - b.id),
   };
 }

@@ -51,10 +51,10 @@ export async function quorumFindings(config: ServerConfig, isRunning: boolean): 
   const { isWell, text } = await checkHealth(config);
   const reason = text.split("\n").find((line) => /^no leader|serves no writes/.test(line));
   if (isWell || reason === undefined) return findings;
-  return [...findings, withoutLeader(reason, reached)];
+  return [...findings, withoutLeader(reason, reached, /damaged/.test(text))];
 }
 
-function withoutLeader(reason: string, reached: readonly Reached[]): Finding {
+function withoutLeader(reason: string, reached: readonly Reached[], isAnyDamaged: boolean): Finding {
   const silent = reached.filter(({ fault }) => fault !== null);
   const places = silent.map(({ sid, place, fault }) => `server ${sid} at ${place} (${fault})`);
   return {
@@ -65,8 +65,11 @@ function withoutLeader(reason: string, reached: readonly Reached[]): Finding {
     next:
       silent.length > 0
         ? `start those that do not answer, or correct their lines server.N: ${places.join(", ")}`
-        : "the others answer, so they disagree: all need the same lines server.N, a myid of their own and the same quorum.auth.*; " +
-          "the last warnings in their logs name it",
+        : isAnyDamaged
+          ? "damaged members wait for a leader of the others. If too few are whole for that, ask the doctor on each " +
+            "damaged one, and repair first the one that loses least"
+          : "the others answer, so they disagree: all need the same lines server.N, a myid of their own and the same quorum.auth.*; " +
+            "the last warnings in their logs name it",
   };
 }
 

@@ -107,7 +107,7 @@ async function repaired(found: Examined, yes: boolean): Promise<boolean> {
   if (usedBy !== null)
     throw new ZabraError(
       `a server uses ${place.dataDir}${usedBy}`,
-      `save its data, and stop it before a repair: ${place.saveCommand}`,
+      `save its data${place.isMember ? " if it serves clients" : ""}, and stop it before a repair: ${place.saveCommand}`,
       { code: "FAILED" },
     );
   process.stderr.write("\nThe repair\n");

@@ -75,16 +75,21 @@ export function keptText({ tree, lastZxid }: Pick<Rehearsal, "tree" | "lastZxid"
 }
 
 function nextOf({ place, error, plan, isRunning }: Refusal): string {
-  if (isRunning) return `the server still has its data in memory, so save that first: ${place.saveCommand}`;
+  const repair = `zabra doctor ${place.words} --repair, unless a backup or another disk has the file: it shows its changes and asks first`;
+  const save = `still has its data in memory, so save that first: ${place.saveCommand}`;
+  // After --repair a member votes, although it may lack what it has acknowledged.
+  const repairsItself = place.isMember && isDamage(error);
+  const byItself = "repairs itself once a majority without it has a leader";
+  if (isRunning && repairsItself)
+    return `if the server serves clients, it ${save}. After a start it ${byItself}. If that cannot be, stop it: ${repair}`;
+  if (isRunning) return `the server ${save}`;
   if (plan !== null && plan.steps.length === 0)
     return (
       `if the snapshots are in another folder: zabra doctor <dataDir> --logs ${shellWord(place.dataLogDir)}; ` +
       `if there never was one: ${asOwner(place)}zabra -Dzookeeper.snapshot.trust.empty=true ${place.startWords}, once`
     );
-  const repair = `zabra doctor ${place.words} --repair, unless a backup or another disk has the file: it shows its changes and asks first`;
-  // After --repair a member votes, although it may lack what it has acknowledged.
-  if (plan !== null && place.isMember && isDamage(error))
-    return `start it: it repairs itself once a majority without it has a leader. If that cannot be, or it refuses: ${repair}`;
+  if (plan !== null && repairsItself)
+    return `start it: it ${byItself}. If that cannot be, or it refuses: ${repair}`;
   if (plan !== null) return repair;
   const { snapshots, logs } = place.folders;
   const { code, file, advice } = error instanceof ZabraError ? error : {};

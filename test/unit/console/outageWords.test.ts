@@ -15,6 +15,20 @@ describe("The words for an outage", () => {
     });
   });
 
+  it("name a member that answers and has no vote", () => {
+    const search = {
+      forMs: seconds(40),
+      voters: 3,
+      needed: 2,
+      isQuorum: false,
+      silent: [],
+      withoutData: [1, 2],
+    };
+    expect(searchWords(search, now)?.rest).to.match(
+      /nobody can write. Member 1 has no vote: .* Member 2 has no/,
+    );
+  });
+
   it("name members apart that went at other times, and no number that groups and weights hide", () => {
     const silent = [
       { id: 1, forMs: seconds(600) },
