@@ -30,10 +30,11 @@ export const sessionScenarios: readonly Scenario[] = [
       await page.getByRole("searchbox", { name: "Filter" }).fill(id);
       await table.getByRole("link", { name: id }).click();
       const timeline = page.getByRole("list", { name: "Timeline" });
-      await timeline.getByText("connected").waitFor();
+      // The server has seen the session begin if another page was open a short while ago.
+      await timeline.getByText(/^\s*(session begins|connected)\s*$/).waitFor();
+      equal(await table.getByRole("row").count(), 2);
       await clients[700].close();
       await timeline.getByText("closed by its client").waitFor();
-      equal(await table.getByRole("row").count(), 2);
       await Promise.all(clients.map((client) => client.close()));
     },
   },
