@@ -21,6 +21,16 @@ export function errorCode(thrown: unknown): string {
   return typeof thrown === "object" && thrown !== null && "code" in thrown ? String(thrown.code) : "";
 }
 
+/** Whether an error, or any cause below it, has this code. */
+export function isCausedBy(thrown: unknown, code: string): boolean {
+  return errorCode(thrown) === code || (isError(thrown) && isCausedBy(thrown.cause, code));
+}
+
+/** Whether an error, or its cause, is a full volume or an exhausted quota. */
+export function isVolumeFull(thrown: unknown): boolean {
+  return isCausedBy(thrown, "ENOSPC") || isCausedBy(thrown, "EDQUOT");
+}
+
 /*
  * Only the next two functions look into a message, which the tidy test checks. It is one of Node or of a
  * package, which gives no data for what is asked. All errors of Zabra have data.

@@ -13,7 +13,7 @@ import {
 } from "./quorumSecurityConfig.ts";
 import type { ConfigEntry } from "./applyKeys.ts";
 import { readMemberFile } from "./optionalFile.ts";
-import { nextFileOf, versionOfFile } from "./dynamicFiles.ts";
+import { nextFileOf, versionOfFile } from "./dynamicFileNames.ts";
 import { keptBase } from "./membersInDataDir.ts";
 import { isLoopback } from "./listenAddress.ts";
 import type { Settings } from "./typedValues.ts";

@@ -9,7 +9,7 @@ import { findKeptMembers, type KeptMembers } from "./membersInDataDir.ts";
 import { listenHost, type ListenAddress } from "./listenAddress.ts";
 import { readMyid } from "./myid.ts";
 import { readPropertiesFile } from "./zooCfg.ts";
-import { dynamicFileOf, versionOfFile } from "./dynamicFiles.ts";
+import { dynamicFileOf, versionOfFile } from "./dynamicFileNames.ts";
 import { findOwnLine } from "./ownLine.ts";
 import { describe, type Settings } from "./typedValues.ts";
 

@@ -1,8 +1,7 @@
-import { errorCode, errorText, isError } from "../../core/thrown.ts";
+import { errorCode, errorText, isError, isVolumeFull } from "../../core/thrown.ts";
 import { SnapshotGivenUp } from "../../core/storage/snapshotError.ts";
 import type { Log } from "../log/log.ts";
 import { clearTimeout, setTimeout } from "../../node/realTime.ts";
-import { isVolumeFull } from "./fullVolume.ts";
 
 /** How often the volume is looked at while it has no room for a snapshot. */
 const lookIntervalMs = 10_000;

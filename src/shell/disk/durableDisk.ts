@@ -6,7 +6,8 @@ import { nodeFileSystem } from "./nodeFileSystem.ts";
 
 export { nodeFileSystem as fileSystem } from "./nodeFileSystem.ts";
 export { openStorage } from "./openStorage.ts";
-export { freeBytes } from "./fullVolume.ts";
+export { freeBytes, fullVolumeAdvice, volumeAdvice } from "./fullVolume.ts";
+export { OpenLogs } from "./syncTimes.ts";
 
 /** Keeps other servers away until its release. */
 export type HeldLock = Pick<FolderLock, "release">;

@@ -1,23 +1,13 @@
 import { existsSync, readdirSync, realpathSync, statfsSync, statSync } from "node:fs";
 import { statfs } from "node:fs/promises";
 import { dirname, join } from "node:path";
-import { errorCode, isError } from "../../core/thrown.ts";
+import { isCausedBy, isVolumeFull } from "../../core/thrown.ts";
 import type { DiskConfig } from "../config/serverConfig.ts";
 import { shellWord } from "../shellWord.ts";
 
 const bytesPerMb = 1_000_000;
 /** Unit of `Stats.blocks`. */
 const blockBytes = 512;
-const fullVolumeCodes = new Set(["ENOSPC", "EDQUOT"]);
-
-/** Whether an error, or its cause, is a full volume or an exhausted quota. */
-export function isVolumeFull(error: unknown): boolean {
-  return hasCode(error, fullVolumeCodes);
-}
-
-function hasCode(error: unknown, codes: ReadonlySet<string>): boolean {
-  return codes.has(errorCode(error)) || (isError(error) && hasCode(error.cause, codes));
-}
 
 /** Returns the bytes that may still be written to the volume of a folder; Infinity if that is unknown. */
 export async function freeBytes(folder: string): Promise<number> {
@@ -31,7 +21,7 @@ export async function freeBytes(folder: string): Promise<number> {
 
 /** Explains what fills the volume, and how to free space. Empty for any other error. Reads the folders. */
 export function fullVolumeAdvice(error: unknown, config: DiskConfig): string {
-  if (hasCode(error, new Set(["EDQUOT"])))
+  if (isCausedBy(error, "EDQUOT"))
     return ". The quota of the server's user is used up: quota -s shows it; raise it, or delete other files of this user";
   return isVolumeFull(error) ? volumeAdvice(config) : "";
 }

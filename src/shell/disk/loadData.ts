@@ -1,11 +1,9 @@
 import type { Report } from "../../core/report.ts";
 import { readableBytesMax } from "../../core/readableBytes.ts";
 import { randomInt } from "node:crypto";
-import { keepCommitted } from "../../core/peer/peerData.ts";
 import { TreeLoader } from "../../core/server/upkeep/treeLoader.ts";
 import type { SessionTimeouts } from "../../core/sessions/sessionTimeouts.ts";
 import { ServerMetrics } from "../../core/stats/serverMetrics.ts";
-import { isDamage } from "../../core/storage/damage.ts";
 import type { Recovered } from "../../core/storage/recovery.ts";
 import type { ServerStorage } from "../../core/storage/storage.ts";
 import { DataTree } from "../../core/tree/dataTree.ts";
@@ -54,12 +52,16 @@ export async function loadData(
   loader.sumsLate = ensemble === null;
   loader.onSnapshotLoaded = () => times.snapshotLoaded();
   const committedLog = new CommittedLog(disk.commitLogCount);
-  if (ensemble !== null) loader.onTxn = keepCommitted(committedLog);
+  if (ensemble !== null) {
+    const { keepCommitted } = await import("../../core/peer/peerData.ts");
+    loader.onTxn = keepCommitted(committedLog);
+  }
   let recovered: Recovered | null = null;
   let damage: ZabraError | null = null;
   try {
     recovered = await storage.recover(loader, loader);
   } catch (error) {
+    const { isDamage } = await import("../../core/storage/damage.ts");
     if (ensemble === null || !isDamage(error)) throw error;
     damage = error;
   }

@@ -5,7 +5,7 @@ import type { ServerMetrics } from "../../core/stats/serverMetrics.ts";
 import { MemoryStorage } from "../../core/storage/memoryStorage.ts";
 import type { FileSystem } from "../../core/storage/fileSystem.ts";
 import type { ServerStorage, StorageEvents } from "../../core/storage/storage.ts";
-import { errorText } from "../../core/thrown.ts";
+import { errorText, isVolumeFull } from "../../core/thrown.ts";
 import { ExitCode, exitCodeOf } from "../exitCodes.ts";
 import type { DiskConfig } from "../config/serverConfig.ts";
 import type { Lifecycle } from "../running/lifecycle.ts";
@@ -17,9 +17,8 @@ import type { Machines, ServerContext } from "../running/serverContext.ts";
 import { Autopurge } from "./autopurge.ts";
 import type { HeldLock } from "./durableDisk.ts";
 import { DueSnapshots, type SnapshotHost } from "./dueSnapshots.ts";
-import { fullVolumeAdvice, isVolumeFull, volumeAdvice } from "./fullVolume.ts";
 import type { LoadedData } from "./loadData.ts";
-import { OpenLogs } from "./syncTimes.ts";
+import type { OpenLogs } from "./syncTimes.ts";
 
 /** Modules that a server needs to keep its data in folders. */
 export type DurableDisk = typeof import("./durableDisk.ts");
@@ -38,13 +37,14 @@ export class ServerDisk implements StorageEvents {
   readonly #purge: Autopurge;
   readonly #snapshots: DueSnapshots;
   readonly #durable: DurableDisk | null;
-  readonly #logs = new OpenLogs();
+  readonly #logs: OpenLogs | undefined;
   #lock: HeldLock | null = null;
 
   /** @param durable The modules for data folders. Null if all data is kept in memory. */
   constructor({ config, log, clock, life, turn, machines }: ServerContext, durable: DurableDisk | null) {
     this.#durable = durable;
     this.fileSystem = durable?.fileSystem ?? null;
+    this.#logs = durable === null ? undefined : new durable.OpenLogs();
     this.#config = config.disk;
     this.#log = log;
     this.#clock = clock;
@@ -89,7 +89,7 @@ export class ServerDisk implements StorageEvents {
 
   /** Duration so far of the oldest sync of the log that is not finished, in ms; 0 if there is none. */
   get syncingMs(): number {
-    return this.#logs.syncingMs;
+    return this.#logs?.syncingMs ?? 0;
   }
 
   onSynced(lastZxid: bigint, transactionCount: number): void {
@@ -142,7 +142,7 @@ export class ServerDisk implements StorageEvents {
   }
 
   #adviceOn(error: unknown): string {
-    return fullVolumeAdvice(error, this.#config);
+    return this.#durable?.fullVolumeAdvice(error, this.#config) ?? "";
   }
 
   /** Returns the error of a failed start, with advice if the volume is full. */
@@ -180,7 +180,7 @@ export class ServerDisk implements StorageEvents {
       free: () => (this.#durable === null ? Promise.resolve(Infinity) : this.#durable.freeBytes(dataDir)),
       makeRoom: () => this.#purge.makeRoom(),
       failed: (error) => this.#fail(error, ExitCode.TXNLOG_ERROR_TAKING_SNAPSHOT),
-      advice: () => volumeAdvice(this.#config),
+      advice: () => this.#durable?.volumeAdvice(this.#config) ?? "",
     };
   }
 

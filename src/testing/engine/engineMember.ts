@@ -188,16 +188,17 @@ export class EngineMember {
     for (const wire of this.#parts.wires.of(this.id)) if (wire.isSilent) wire.cut();
   }
 
-  #seams({ openStorage }: DurableDisk, frameBytesMax: number): TestSeams {
+  #seams(durable: DurableDisk, frameBytesMax: number): TestSeams {
     const disk = this.#disk;
     const { net, clock, leads, wires } = this.#parts;
     const isRunning = (): boolean => this.#inside?.context.life.isServing === true;
     return {
       clock: this.#clock,
       disk: {
+        ...durable,
         fileSystem: disk,
         openStorage: (config, events, onSync, mayWait, logs) =>
-          openStorage(config, events, onSync, mayWait, logs, disk),
+          durable.openStorage(config, events, onSync, mayWait, logs, disk),
         freeBytes: () => Promise.resolve(Infinity),
         lockFolders: () => Promise.resolve({ release: () => undefined }),
       },

@@ -4,7 +4,7 @@ import { formatHex } from "../../../protocol/longs.ts";
 import { QuorumConfig } from "../../core/quorum/quorumConfig.ts";
 import { noNode } from "../../core/tree/nodeRef.ts";
 import type { Tree } from "../../core/tree/tree.ts";
-import { versionOfFile } from "../../shell/config/dynamicFiles.ts";
+import { versionOfFile } from "../../shell/config/dynamicFileNames.ts";
 import type { ServerConfig } from "../../shell/config/serverConfig.ts";
 import { shellWord } from "../../shell/shellWord.ts";
 import type { Finding } from "./diagnosis.ts";

@@ -14,12 +14,8 @@ import { join } from "node:path";
 import { expect } from "chai";
 import { QuorumConfig } from "../../../../src/core/quorum/quorumConfig.ts";
 import { loadConfig } from "../../../../src/shell/config/loadConfig.ts";
-import {
-  backUpConfig,
-  DynamicFiles,
-  replaceFile,
-  versionOfFile,
-} from "../../../../src/shell/config/dynamicFiles.ts";
+import { backUpConfig, DynamicFiles, replaceFile } from "../../../../src/shell/config/dynamicFiles.ts";
+import { versionOfFile } from "../../../../src/shell/config/dynamicFileNames.ts";
 import type { WriteSome } from "../../../../src/node/writeWhole.ts";
 import type { Log } from "../../../../src/shell/log/log.ts";
 import { createLog } from "../../../../src/shell/log/log.ts";
