@@ -1,0 +1,14 @@
+import { diskFaults } from "./diskFaults.ts";
+import type { Faults } from "./fault.ts";
+import { networkFaults } from "./networkFaults.ts";
+import { operationFaults } from "./operationFaults.ts";
+import { processFaults } from "./processFaults.ts";
+
+/** The rows of the matrix, in their order. The first one shows the figures without a fault. */
+export const allFaults: Faults = {
+  none: { strike: ({ hold }) => hold().then(() => "") },
+  ...processFaults,
+  ...networkFaults,
+  ...diskFaults,
+  ...operationFaults,
+};

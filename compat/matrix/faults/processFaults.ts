@@ -1,0 +1,88 @@
+import { execFileSync } from "node:child_process";
+import { pause } from "../../ensemble/members.ts";
+import type { Member } from "../machines/member.ts";
+import { until } from "../waiting.ts";
+import { droppedOut, replaced, type Faults, type Scene } from "./fault.ts";
+
+async function whileKilled(
+  scene: Scene,
+  some: readonly Member[],
+  prove: () => Promise<string>,
+): Promise<string> {
+  await Promise.all(some.map((member) => member.kill()));
+  const [proof] = await Promise.all([prove(), scene.hold()]);
+  for (const member of some) await member.launch();
+  return proof;
+}
+
+async function nobodyServes({ cluster }: Scene): Promise<string> {
+  for (const member of cluster.members)
+    await until(`server ${member.sid} stops serving`, async () => !(await member.isServing()));
+  return "nobody serves";
+}
+
+/** Sets how many files the server may have open, and returns the limit before. */
+function limitFiles({ server }: Member, limit: string): string {
+  const pid = `--pid=${server?.pid}`;
+  const before = execFileSync("prlimit", [pid, "--nofile", "--output=SOFT", "--noheadings"]);
+  execFileSync("prlimit", [pid, `--nofile=${limit}:`]);
+  return before.toString().trim();
+}
+
+/** Faults of a server's process. */
+export const processFaults: Faults = {
+  killedLeader: { strike: (scene) => whileKilled(scene, [scene.leader], () => replaced(scene)) },
+  killedFollower: {
+    strike: (scene) => whileKilled(scene, [scene.follower], () => droppedOut(scene, scene.follower)),
+  },
+  killedMajority: {
+    strike(scene) {
+      const { cluster, leader, follower, random } = scene;
+      const spared = random() < 0.5 ? leader : follower;
+      const majority = cluster.others(spared).slice(0, (cluster.members.length + 1) / 2);
+      return whileKilled(scene, majority, () => nobodyServes(scene));
+    },
+  },
+  killedAll: { strike: (scene) => whileKilled(scene, scene.cluster.members, () => nobodyServes(scene)) },
+  pausedLeader: {
+    async strike(scene) {
+      const readers = await scene.load.register.waitingReaders(scene.leader.sid);
+      scene.leader.signal("SIGSTOP");
+      const [proof] = await Promise.all([replaced(scene), scene.hold()]);
+      // The requests wait in the sockets of the old leader, which finds them when it wakes.
+      const reads = readers.read();
+      await pause(50);
+      scene.leader.signal("SIGCONT");
+      await reads;
+      return proof;
+    },
+  },
+  pausedFollower: {
+    async strike(scene) {
+      const readers = await scene.load.register.waitingReaders(scene.follower.sid);
+      scene.follower.signal("SIGSTOP");
+      const [proof] = await Promise.all([droppedOut(scene, scene.follower), scene.hold()]);
+      const reads = readers.read();
+      await pause(50);
+      scene.follower.signal("SIGCONT");
+      await reads;
+      return proof;
+    },
+  },
+  noDescriptors: {
+    needs: ["prlimit"],
+    mayNeedHelp: true,
+    keys: { snapCount: "300" },
+    async strike({ leader, hold }) {
+      const hasComplained = leader.watchLog(/EMFILE|too many open files/i);
+      const before = limitFiles(leader, "3");
+      await Promise.all([until("the leader says that it has no descriptors", hasComplained), hold()]);
+      try {
+        limitFiles(leader, before);
+      } catch {
+        // The server has ended. If it has not, it does not recover, and the row shows that.
+      }
+      return "the leader cannot open a file";
+    },
+  },
+};

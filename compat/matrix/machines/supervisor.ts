@@ -1,0 +1,53 @@
+import { until } from "../waiting.ts";
+import type { Cluster } from "./cluster.ts";
+import type { Member } from "./member.ts";
+
+/** A server that runs and does not serve for this long after the fault is restarted, where help is allowed. */
+const hangMsMax = 15_000;
+
+/**
+ * Waits until all members serve again after a fault. Where the fault allows it, the supervisor restarts a member
+ * that has ended or hangs. If that does not help, it empties the member's folder, as an operator does.
+ */
+export class Supervisor {
+  /** What had to be done, for the table. */
+  readonly help: string[] = [];
+  readonly #cluster: Cluster;
+  readonly #mayHelp: boolean;
+  readonly #helpCounts = new Map<Member, number>();
+
+  constructor(cluster: Cluster, mayHelp: boolean) {
+    this.#cluster = cluster;
+    this.#mayHelp = mayHelp;
+  }
+
+  async recover(): Promise<void> {
+    let sinceMs = performance.now();
+    await until("all members serve again", async () => {
+      for (const member of this.#cluster.members) {
+        if (await member.isServing()) continue;
+        if (member.hasEnded) await this.#help(member, `ends with ${await member.stop()}`);
+        else if (this.#mayHelp && performance.now() - sinceMs > hangMsMax) await this.#help(member, "hangs");
+        else continue;
+        sinceMs = performance.now();
+      }
+      return this.#cluster.allServe();
+    });
+  }
+
+  async #help(member: Member, trouble: string): Promise<void> {
+    const count = this.#helpCounts.get(member) ?? 0;
+    if (!this.#mayHelp || count >= 2)
+      throw new Error(`server ${member.sid} ${trouble}:\n${member.server?.tail()}`);
+    this.#helpCounts.set(member, count + 1);
+    await member.kill();
+    if (count === 1) {
+      // An empty member may not vote before the others have a leader.
+      await this.#cluster.leader(this.#cluster.others(member));
+      member.disk.keepAs("emptied");
+      member.disk.empty();
+    }
+    this.help.push(`${trouble}: ${count === 0 ? "restarted" : "folder emptied"}`);
+    await member.launch();
+  }
+}

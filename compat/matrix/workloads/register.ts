@@ -1,0 +1,96 @@
+import { Code, getData, setData, sync, textAt, versionsOf } from "../clients/requests.ts";
+import type { Session } from "../clients/session.ts";
+import { orElse, patienceMs, until } from "../waiting.ts";
+import { checkLinearizable, type RegisterOperation } from "./linearizable.ts";
+import { Workload, type Step, type Tree } from "./workload.ts";
+
+const path = "/register";
+const waitingReadersCount = 8;
+
+/** Readers that stay with one member while it is paused or cut off. */
+export interface WaitingReaders {
+  /** Each sends a sync and a read at once. Resolves when all have an answer or have lost their connection. */
+  read(): Promise<void>;
+}
+
+/** Clients write one znode, also by version, and read it after a sync. The history must be linearizable. */
+export class Register extends Workload {
+  readonly name = "register";
+  readonly history: RegisterOperation[] = [];
+  #valuesCount = 0;
+
+  protected znodes(): [string, string][] {
+    return [[path, ""]];
+  }
+
+  protected clients(): Step[] {
+    return this.atEachMember((session) => async () => {
+      const version = await this.#read(session);
+      await this.#write(session, this.world.random() < 0.5 ? version : -1);
+    });
+  }
+
+  judge(tree: Tree): void {
+    const znode = tree.get(path);
+    if (znode === undefined) return this.complain("the register is gone");
+    const now = performance.now();
+    const last = { value: znode.data, version: znode.stat.version, sentMs: now, answeredMs: now };
+    this.history.push({ kind: "read", expected: -1, sid: 0, ...last });
+    checkLinearizable(this.history, (message, staleAt) => this.complain(message, staleAt));
+  }
+
+  /** Resolves when a write that is sent from now on is acknowledged. */
+  async nextWrite(): Promise<void> {
+    const now = performance.now();
+    await until("the register takes a write", () =>
+      this.history.some(({ kind, sentMs }) => kind === "write" && sentMs > now),
+    );
+  }
+
+  async waitingReaders(sid: number): Promise<WaitingReaders> {
+    const doors = this.world.doors.filter((door) => door.sid === sid);
+    const sessions = Array.from({ length: waitingReadersCount }, () =>
+      this.passingSession({ doors, isPatient: true }),
+    );
+    await Promise.all(sessions.map((session) => session.insist(sync(path))));
+    return {
+      read: async () => {
+        const reads = sessions.filter(({ isConnected }) => isConnected).map((each) => this.#read(each));
+        await orElse(Promise.all(reads), patienceMs, null);
+        for (const session of sessions) session.hangUp();
+      },
+    };
+  }
+
+  /** Returns the version, or -1 without an answer. */
+  async #read(session: Session): Promise<number> {
+    const [synced, read] = await Promise.all([
+      this.ask(session, sync(path)),
+      this.ask(session, getData(path)),
+    ]);
+    if (synced.err !== Code.ok || read.err !== Code.ok) return -1;
+    const { version } = versionsOf(read.body);
+    const times = { sentMs: synced.sentMs, answeredMs: read.answeredMs };
+    this.history.push({
+      kind: "read",
+      value: textAt(read.body),
+      version,
+      expected: -1,
+      sid: read.sid,
+      ...times,
+    });
+    this.doneCount++;
+    return version;
+  }
+
+  async #write(session: Session, expected: number): Promise<void> {
+    const value = `value ${++this.#valuesCount}`;
+    const allowed = expected === -1 ? [] : [Code.badVersion];
+    const reply = await this.ask(session, setData(path, value, expected), ...allowed);
+    const { err, sid, sentMs, answeredMs } = reply;
+    const kind = err === Code.ok ? "write" : err === Code.lost ? "lost" : "refused";
+    const version = kind === "write" ? versionsOf(reply.body).version : -1;
+    this.history.push({ kind, value, version, expected, sid, sentMs, answeredMs });
+    if (kind !== "lost") this.doneCount++;
+  }
+}

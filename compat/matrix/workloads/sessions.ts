@@ -1,0 +1,91 @@
+import { pause } from "../../ensemble/members.ts";
+import { Code, create, getData, Mode, setData } from "../clients/requests.ts";
+import type { Session } from "../clients/session.ts";
+import { childrenIn, Workload, type Step, type Tree } from "./workload.ts";
+
+const path = "/sessions";
+const shortTimeoutMs = 1000;
+/** Servers count in whole milliseconds, and by clocks of their own. */
+const clockSlackMs = 50;
+
+/**
+ * Sessions move between members, are closed, or fall silent. An ephemeral znode lives exactly as long as its
+ * session. A silent session expires, but not before its timeout, and then it cannot write.
+ */
+export class Sessions extends Workload {
+  readonly name = "sessions";
+  override readonly stepCount = 4;
+  readonly history = { keptCount: 0, closedCount: 0, expiredAfterMs: new Array<number>() };
+  /** The znodes of sessions whose end nobody has acknowledged. A new leader may keep such a session. */
+  readonly #uncertain = new Set<string>();
+  #znodesCount = 0;
+
+  protected znodes(): [string, string][] {
+    return [[path, ""]];
+  }
+
+  protected clients(): Step[] {
+    const [keeper, witness, otherWitness] = [this.session(), this.session(), this.session()];
+    return [() => this.#keep(keeper), () => this.#close(witness), () => this.#fallSilent(otherWitness)];
+  }
+
+  judge(tree: Tree): void {
+    const { keptCount, closedCount, expiredAfterMs } = this.history;
+    for (const name of childrenIn(tree, path).keys())
+      if (!this.#uncertain.has(`${path}/${name}`)) this.complain(`${name} outlives its session`);
+    if (this.findings.length === 0 && Math.min(keptCount, closedCount, expiredAfterMs.length) === 0)
+      this.complain("no session has moved, or none was closed, or none has expired");
+  }
+
+  async #keep(session: Session): Promise<void> {
+    const kept = `${path}/kept`;
+    if (this.history.keptCount++ === 0)
+      this.expect(await session.insist(create(kept, "", Mode.ephemeral)), Code.nodeExists);
+    session.hangUp();
+    if (!(await this.#isThere(session, kept)))
+      this.complain("an ephemeral znode is gone while its session lives");
+    this.doneCount++;
+    await pause(150);
+  }
+
+  async #close(witness: Session): Promise<void> {
+    const [session, znode] = [this.passingSession(), `${path}/closed${++this.#znodesCount}`];
+    const { err } = await this.ask(session, create(znode, "", Mode.ephemeral));
+    if (err === Code.ok && !(await this.#isThere(witness, znode)))
+      this.complain(`${znode} is gone too early`);
+    if (!(await session.close())) return void this.#uncertain.add(znode);
+    if (await this.#isThere(witness, znode)) this.complain(`${znode} outlives its session`);
+    this.history.closedCount++;
+    this.doneCount++;
+    await pause(100);
+  }
+
+  async #fallSilent(witness: Session): Promise<void> {
+    const openedMs = performance.now();
+    const session = this.passingSession({ timeoutMs: shortTimeoutMs });
+    const znode = `${path}/silent${++this.#znodesCount}`;
+    const { err } = await this.ask(session, create(znode, "", Mode.ephemeral));
+    if (err !== Code.ok) {
+      if (!(await session.close())) this.#uncertain.add(znode);
+      return;
+    }
+    session.hangUp();
+    while (await this.#isThere(witness, znode)) {
+      if (this.findings.length > 0) return;
+      await pause(50);
+    }
+    const afterMs = Math.round(performance.now() - openedMs);
+    if (afterMs < shortTimeoutMs - clockSlackMs) this.complain(`a session expires after only ${afterMs} ms`);
+    if ((await session.ask(setData(path, "late"))).err === Code.ok)
+      this.complain("an expired session writes");
+    session.hangUp();
+    this.history.expiredAfterMs.push(afterMs);
+    this.doneCount++;
+  }
+
+  /** A write comes first, so that the answer is fresh without a sync. */
+  async #isThere(session: Session, znode: string): Promise<boolean> {
+    this.expect(await session.insist(setData(path, "")));
+    return this.expect(await session.insist(getData(znode)), Code.noNode).err === Code.ok;
+  }
+}
