@@ -13,9 +13,7 @@ export interface Row {
 export function hasPassed({ order, result: { findings } }: Row): boolean {
   const red = findings.filter(({ known }) => known === undefined).map(({ column }) => column);
   if (order.planted === undefined) return red.length === 0;
-  return allPlanted[order.planted].turnsRed.every((column) =>
-    findings.some((each) => each.column === column),
-  );
+  return allPlanted[order.planted].turnsRed.every((column) => red.includes(column));
 }
 
 export function titleOf({ fault, planted, servers }: RowOrder): string {

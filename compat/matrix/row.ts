@@ -73,6 +73,7 @@ function treeOf({ sid, port }: Member): Promise<Tree> {
 
 /** Marks the findings for which Apache is known. Only a member of Apache's has that excuse. */
 function withExcuse(finding: Finding): Finding {
+  if (planted !== undefined) return finding;
   const apaches = members.filter(({ kind }) => kind === "apache");
   if (apaches.some(({ sid }) => sid === finding.staleAt)) return { ...finding, known: "stale" };
   const isDown = apaches.some(({ server }) => fault.stopsApache?.test(server?.log() ?? ""));

@@ -72,17 +72,20 @@ export const processFaults: Faults = {
   noDescriptors: {
     needs: ["prlimit"],
     mayNeedHelp: true,
-    keys: { snapCount: "300" },
-    async strike({ leader, hold }) {
-      const hasComplained = leader.watchLog(/EMFILE|too many open files/i);
+    keys: { snapCount: "200" },
+    async strike({ leader, follower, hold }) {
+      const logsCount = (): number => follower.disk.filesOf("log").length;
       const before = limitFiles(leader, "3");
-      await Promise.all([until("the leader says that it has no descriptors", hasComplained), hold()]);
+      // While a follower begins three logs, the leader needs at least one.
+      const enough = logsCount() + 3;
+      await until("the leader takes no connection", async () => !(await leader.isServing()));
+      await Promise.all([until("a follower begins three logs", () => logsCount() >= enough), hold()]);
       try {
         limitFiles(leader, before);
       } catch {
         // The server has ended. If it has not, it does not recover, and the row shows that.
       }
-      return "the leader cannot open a file";
+      return "the leader takes no connection while a new log is due";
     },
   },
 };

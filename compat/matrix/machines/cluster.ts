@@ -5,7 +5,7 @@ import { Member } from "./member.ts";
 import { PeerRelay, relayHost } from "./peerRelay.ts";
 
 /** A short tick keeps a row short. Small logs make snapshots and new logs frequent. */
-const usualKeys = { tickTime: "200", initLimit: "40", syncLimit: "8", snapCount: "1500" };
+const usualKeys = { tickTime: "200", initLimit: "25", syncLimit: "8", snapCount: "1500" };
 
 /** What a fault or a planted bug needs before the members start. */
 export interface Setup {
