@@ -11,9 +11,10 @@ import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { allFaults } from "./faults/allFaults.ts";
 import { isolatedRow, isolation } from "./isolatedRow.ts";
-import { readOptions } from "./options.ts";
+import { readOptions, type Options } from "./options.ts";
 import { hasPassed, linesOf, tableOf, titleOf, type Row } from "./report.ts";
 import type { RowOrder } from "./rowForm.ts";
+import { messageOf } from "./waiting.ts";
 
 const pathOf = (relative: string): string => fileURLToPath(new URL(relative, import.meta.url));
 const print = (line: string): void => void process.stdout.write(`${line}\n`);
@@ -63,7 +64,16 @@ async function runRows(orders: readonly RowOrder[], folder: string, signal: Abor
   return rows.filter(Boolean);
 }
 
-const options = readOptions();
+function optionsOrExit(): Options {
+  try {
+    return readOptions();
+  } catch (error) {
+    process.stderr.write(`${messageOf(error)}\n`);
+    return process.exit(2);
+  }
+}
+
+const options = optionsOrExit();
 const lack = lackOfAll();
 if (lack !== undefined) print(`skipped: ${lack}`);
 const orders = lack === undefined ? options.orders.filter(canRun) : [];

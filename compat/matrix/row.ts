@@ -50,7 +50,7 @@ async function run(): Promise<void> {
   proof = await fault.strike({ cluster, load, leader, follower, random, hold });
   await supervisor.recover();
   // A planted bug needs a number of operations to show, however slow the machine is.
-  for (let round = planted === undefined ? 1 : 5; round > 0; round--) await load.progress();
+  for (let round = planted === undefined ? 1 : 3; round > 0; round--) await load.progress();
   await load.stop();
   await supervisor.recover();
   const trees = await Promise.all(members.map(treeOf));
@@ -93,7 +93,7 @@ const result: RowResult = {
   help: supervisor.help,
 };
 if (result.findings.length > 0) {
-  await Promise.all(members.map((member) => member.kill()));
+  await Promise.all(members.map(async ({ server }) => server?.kill()));
   for (const { disk } of members) disk.keepAs("kept");
   for (const { name, history } of load.workloads)
     writeFileSync(join(folder, `${name}.json`), JSON.stringify(history));

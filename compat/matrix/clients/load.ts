@@ -48,9 +48,9 @@ export class Load implements World {
 
   /** Resolves when each workload has done more work, or has found a broken promise and has stopped. */
   async progress(): Promise<void> {
-    const goals = this.workloads.map(({ doneCount, stepCount }) => doneCount + stepCount);
+    const progresses = this.workloads.map((workload) => workload.watchProgress());
     for (const [i, workload] of this.workloads.entries()) {
-      const hasWorked = (): boolean => workload.doneCount >= goals[i] || workload.findings.length > 0;
+      const hasWorked = (): boolean => progresses[i]() || workload.findings.length > 0;
       await until(`the workload ${workload.name} makes progress`, hasWorked);
     }
   }

@@ -10,10 +10,14 @@ import type { Fault, Faults, Scene } from "./fault.ts";
  * number of bytes that are lost. `keptShare` tears the unsynced part, see `Disk.losePower`.
  */
 export async function cutPower(some: readonly Member[], keptShare: () => number): Promise<number> {
-  // No sync ends from here on. A server that acknowledges before its sync has time to do so.
-  for (const { disk } of some) disk.set("isStuck", 1);
-  await pause(100);
-  await until("a log has bytes that are not synced", () => some.some(({ disk }) => disk.hasUnsyncedLog()));
+  await until("a log has bytes that are not synced", async () => {
+    // No sync ends from here on. A server that acknowledges before its sync has time to do so.
+    for (const { disk } of some) disk.set("isStuck", 1);
+    await pause(150);
+    if (some.some(({ disk }) => disk.hasUnsyncedLog())) return true;
+    for (const { disk } of some) disk.set("isStuck", 0);
+    return false;
+  });
   await Promise.all(some.map((member) => member.kill()));
   for (const { disk } of some) disk.set("isStuck", 0);
   return some.reduce((sum, { disk }) => sum + disk.losePower(keptShare()), 0);
@@ -66,7 +70,7 @@ function bitRot(kind: "log" | "snapshot", snapCount: string): Fault {
       bytes[at] ^= 1;
       writeFileSync(file, bytes);
       await load.register.nextWrite();
-      const hasNoticed = follower.watchLog(/checksum|CRC check|damaged/i);
+      const hasNoticed = follower.watchLog(/checksum|CRC check|CRC corruption|damaged/i);
       await follower.launch();
       await until(`server ${follower.sid} notices the damage in ${basename(file)}`, hasNoticed);
       return `server ${follower.sid} finds the flipped bit`;

@@ -38,6 +38,8 @@ export const networkFaults: Faults = {
   cutOffFollower: againstFollower(({ cluster, follower }) => cluster.machines.isolate([follower.sid])),
   abandonedLeader: {
     needs: ["nft"],
+    // The old leader must outlast the election of the others, also on a slow machine.
+    keys: { syncLimit: "20" },
     ...againstLeader(
       ({ cluster, leader }) => cluster.others(leader).forEach((member) => resetConnections(member, leader)),
       ({ cluster }) => cluster.members.forEach(clearRules),

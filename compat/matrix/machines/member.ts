@@ -42,14 +42,26 @@ export class Member extends Place {
   }
 
   async kill(): Promise<void> {
-    this.#isDown = true;
+    await this.#takeDown();
     await this.server?.kill();
   }
 
-  /** Ends the server in good order, and returns how it has ended. */
-  async stop(): Promise<string> {
+  /** Ends the server in good order. */
+  async stop(): Promise<void> {
+    await this.#takeDown();
+    await this.server?.stop();
+  }
+
+  /** Returns how a server has ended by itself. */
+  async endOf(): Promise<string> {
     this.#isDown = true;
-    return (await this.server?.stop()) ?? "";
+    return `ends with ${await this.server?.stop()}`;
+  }
+
+  /** Rejects if the server has ended before, because a new start would hide that. */
+  async #takeDown(): Promise<void> {
+    if (this.hasEnded) throw new Error(`server ${this.sid} ${await this.endOf()}:\n${this.server?.tail()}`);
+    this.#isDown = true;
   }
 
   signal(name: "SIGSTOP" | "SIGCONT"): void {

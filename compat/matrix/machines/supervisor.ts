@@ -26,7 +26,7 @@ export class Supervisor {
     await until("all members serve again", async () => {
       for (const member of this.#cluster.members) {
         if (await member.isServing()) continue;
-        if (member.hasEnded) await this.#help(member, `ends with ${await member.stop()}`);
+        if (member.hasEnded) await this.#help(member, await member.endOf());
         else if (this.#mayHelp && performance.now() - sinceMs > hangMsMax) await this.#help(member, "hangs");
         else continue;
         sinceMs = performance.now();

@@ -13,7 +13,6 @@ const holdMsMax = 30;
  */
 export class Lock extends Workload {
   readonly name = "lock";
-  override readonly stepCount = 6;
   /** The znodes of the holders, in turn. */
   readonly history: string[] = [];
   #holder: string | null = null;

@@ -4,7 +4,7 @@ import type { Session } from "../clients/session.ts";
 import { childrenIn, Workload, type Step, type Tree } from "./workload.ts";
 
 const path = "/sessions";
-const shortTimeoutMs = 1000;
+const shortTimeoutMs = 600;
 /** Servers count in whole milliseconds, and by clocks of their own. */
 const clockSlackMs = 50;
 
@@ -14,7 +14,6 @@ const clockSlackMs = 50;
  */
 export class Sessions extends Workload {
   readonly name = "sessions";
-  override readonly stepCount = 4;
   readonly history = { keptCount: 0, closedCount: 0, expiredAfterMs: new Array<number>() };
   /** The znodes of sessions whose end nobody has acknowledged. A new leader may keep such a session. */
   readonly #uncertain = new Set<string>();
@@ -30,20 +29,26 @@ export class Sessions extends Workload {
   }
 
   judge(tree: Tree): void {
-    const { keptCount, closedCount, expiredAfterMs } = this.history;
     for (const name of childrenIn(tree, path).keys())
       if (!this.#uncertain.has(`${path}/${name}`)) this.complain(`${name} outlives its session`);
-    if (this.findings.length === 0 && Math.min(keptCount, closedCount, expiredAfterMs.length) === 0)
-      this.complain("no session has moved, or none was closed, or none has expired");
+  }
+
+  /** Progress takes a move, a close and an expiry. */
+  override watchProgress(): () => boolean {
+    const { history } = this;
+    const counts = (): number[] => [history.keptCount, history.closedCount, history.expiredAfterMs.length];
+    const before = counts();
+    return () => counts().every((count, i) => count > before[i]);
   }
 
   async #keep(session: Session): Promise<void> {
     const kept = `${path}/kept`;
-    if (this.history.keptCount++ === 0)
+    if (this.history.keptCount === 0)
       this.expect(await session.insist(create(kept, "", Mode.ephemeral)), Code.nodeExists);
     session.hangUp();
     if (!(await this.#isThere(session, kept)))
       this.complain("an ephemeral znode is gone while its session lives");
+    this.history.keptCount++;
     this.doneCount++;
     await pause(150);
   }

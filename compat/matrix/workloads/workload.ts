@@ -7,6 +7,8 @@ import { messageOf, orElse, patienceMs } from "../waiting.ts";
 
 /** A client rests up to this long between two steps, so that the servers keep a share of two cores. */
 const restMsMax = 40;
+/** So many operations count as progress. */
+const progressCount = 10;
 
 export type Tree = ReadonlyMap<string, ZnodeDump>;
 
@@ -23,8 +25,6 @@ export type Step = () => Promise<void>;
 /** Clients that do one kind of work below a znode of the workload's name, and the checker of their history. */
 export abstract class Workload {
   abstract readonly name: WorkloadName;
-  /** So many operations count as progress. */
-  readonly stepCount: number = 10;
   readonly findings: Finding[] = [];
   /** Operations with a certain outcome. */
   doneCount = 0;
@@ -48,6 +48,12 @@ export abstract class Workload {
 
   /** Holds the history against the tree that the members show at the end. */
   abstract judge(tree: Tree): void;
+
+  /** Returns a function that tells whether the workload has done some work since this call. */
+  watchProgress(): () => boolean {
+    const goal = this.doneCount + progressCount;
+    return () => this.doneCount >= goal;
+  }
 
   protected get isRunning(): boolean {
     return !this.#isStopping && this.findings.length === 0;
