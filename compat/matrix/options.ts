@@ -49,10 +49,16 @@ export function readOptions(): Options {
     seed: whole("seed", values.seed, 0, 2 ** 31),
   };
   return {
-    orders: rows.flatMap((row) => kinds.map((servers) => ({ ...row, servers, ...common }))),
+    orders: rows
+      .flatMap((row) => kinds.map((servers) => ({ ...row, servers, ...common })))
+      .filter(isPromised),
     jobs: whole("jobs", values.jobs, 1, 64),
     keeps: values.keep,
   };
+}
+
+function isPromised({ fault, servers }: RowOrder): boolean {
+  return servers === "zabra" || allFaults[fault].readsWithoutSync !== true;
 }
 
 /** The names in a list with commas, or all known ones without a list. */

@@ -119,6 +119,11 @@ export const allPlanted: Readonly<Record<string, Planted>> = {
       };
     },
   },
+  unguardedReads: {
+    fault: "pausedLeaderPlainReads",
+    turnsRed: ["register"],
+    keys: { "zabra.linearizableReads": "false" },
+  },
   noSync: {
     fault: "powerCut",
     turnsRed: ["register", "counter", "sequence", "transfers"],

@@ -36,6 +36,7 @@ const supervisor = new Supervisor(cluster, fault.mayNeedHelp === true);
 const lie = planted?.lie;
 const doors = lie === undefined ? members : await Promise.all(members.map((each) => lyingDoor(each, lie)));
 const load = new Load(doors, clientRandom);
+load.register.readsWithoutSync = fault.readsWithoutSync === true;
 const findings: Finding[] = [];
 let proof = "";
 let isJudged = false;

@@ -22,6 +22,8 @@ export interface Fault extends Setup {
   readonly mayNeedHelp?: boolean;
   /** Apache is known to stay down after this fault, with such a line in its log. */
   readonly stopsApache?: RegExp;
+  /** The register is read without a sync. Only Zabra has a key that promises fresh data then. */
+  readonly readsWithoutSync?: boolean;
   /** Strikes, and takes the cause away again. Returns what shows that it has struck, and rejects without that. */
   strike(scene: Scene): Promise<string>;
 }

@@ -2,7 +2,7 @@ import { execFileSync } from "node:child_process";
 import { pause } from "../../ensemble/members.ts";
 import type { Member } from "../machines/member.ts";
 import { until } from "../waiting.ts";
-import { droppedOut, replaced, type Faults, type Scene } from "./fault.ts";
+import { droppedOut, replaced, type Fault, type Faults, type Scene } from "./fault.ts";
 
 async function whileKilled(
   scene: Scene,
@@ -14,6 +14,20 @@ async function whileKilled(
   for (const member of some) await member.launch();
   return proof;
 }
+
+async function whilePaused(scene: Scene, member: Member, prove: () => Promise<string>): Promise<string> {
+  const readers = await scene.load.register.waitingReaders(member.sid);
+  member.signal("SIGSTOP");
+  const [proof] = await Promise.all([prove(), scene.hold()]);
+  // The requests wait in the sockets of the member, which finds them when it wakes.
+  const reads = readers.read();
+  await pause(50);
+  member.signal("SIGCONT");
+  await reads;
+  return proof;
+}
+
+const pausedLeader: Fault = { strike: (scene) => whilePaused(scene, scene.leader, () => replaced(scene)) };
 
 async function nobodyServes({ cluster }: Scene): Promise<string> {
   for (const member of cluster.members)
@@ -44,30 +58,14 @@ export const processFaults: Faults = {
     },
   },
   killedAll: { strike: (scene) => whileKilled(scene, scene.cluster.members, () => nobodyServes(scene)) },
-  pausedLeader: {
-    async strike(scene) {
-      const readers = await scene.load.register.waitingReaders(scene.leader.sid);
-      scene.leader.signal("SIGSTOP");
-      const [proof] = await Promise.all([replaced(scene), scene.hold()]);
-      // The requests wait in the sockets of the old leader, which finds them when it wakes.
-      const reads = readers.read();
-      await pause(50);
-      scene.leader.signal("SIGCONT");
-      await reads;
-      return proof;
-    },
-  },
+  pausedLeader,
   pausedFollower: {
-    async strike(scene) {
-      const readers = await scene.load.register.waitingReaders(scene.follower.sid);
-      scene.follower.signal("SIGSTOP");
-      const [proof] = await Promise.all([droppedOut(scene, scene.follower), scene.hold()]);
-      const reads = readers.read();
-      await pause(50);
-      scene.follower.signal("SIGCONT");
-      await reads;
-      return proof;
-    },
+    strike: (scene) => whilePaused(scene, scene.follower, () => droppedOut(scene, scene.follower)),
+  },
+  pausedLeaderPlainReads: {
+    ...pausedLeader,
+    keys: { "zabra.linearizableReads": "true" },
+    readsWithoutSync: true,
   },
   noDescriptors: {
     needs: ["prlimit"],

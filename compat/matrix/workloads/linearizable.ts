@@ -34,7 +34,7 @@ export function checkLinearizable(history: readonly RegisterOperation[], complai
     if (kind === "refused") continue;
     if (kind === "read") {
       if (number < floor)
-        complain(`server ${sid} shows version ${number} after a sync, but ${floor} was known before`, sid);
+        complain(`server ${sid} shows version ${number}, but ${floor} was known before`, sid);
     } else if (number <= floor) complain(`a write makes version ${number}, but ${floor} was known before`);
     else if (expected !== -1 && number !== expected + 1)
       complain(`a write for version ${expected} makes version ${number}`);

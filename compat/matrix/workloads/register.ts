@@ -9,7 +9,7 @@ const waitingReadersCount = 8;
 
 /** Readers that stay with one member while it is paused or cut off. */
 export interface WaitingReaders {
-  /** Each sends a sync and a read at once. Resolves when all have an answer or have lost their connection. */
+  /** All read at once. Resolves when all have an answer or have lost their connection. */
   read(): Promise<void>;
 }
 
@@ -17,6 +17,7 @@ export interface WaitingReaders {
 export class Register extends Workload {
   readonly name = "register";
   readonly history: RegisterOperation[] = [];
+  readsWithoutSync = false;
   #valuesCount = 0;
 
   protected znodes(): [string, string][] {
@@ -64,13 +65,12 @@ export class Register extends Workload {
 
   /** Returns the version, or -1 without an answer. */
   async #read(session: Session): Promise<number> {
-    const [synced, read] = await Promise.all([
-      this.ask(session, sync(path)),
-      this.ask(session, getData(path)),
-    ]);
-    if (synced.err !== Code.ok || read.err !== Code.ok) return -1;
+    const requests = this.readsWithoutSync ? [getData(path)] : [sync(path), getData(path)];
+    const replies = await Promise.all(requests.map((request) => this.ask(session, request)));
+    if (replies.some(({ err }) => err !== Code.ok)) return -1;
+    const read = replies[replies.length - 1];
     const { version } = versionsOf(read.body);
-    const times = { sentMs: synced.sentMs, answeredMs: read.answeredMs };
+    const times = { sentMs: replies[0].sentMs, answeredMs: read.answeredMs };
     this.history.push({
       kind: "read",
       value: textAt(read.body),
