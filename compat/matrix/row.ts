@@ -32,7 +32,7 @@ const [random, clientRandom] = [1, 2].map((stream) => seeded(Math.imul(2 * order
 ip("link", "set", "lo", "up");
 const cluster = new Cluster(order, folder, library);
 const { members } = cluster;
-const supervisor = new Supervisor(cluster, fault.mayNeedHelp === true);
+const supervisor = new Supervisor(cluster, fault.mayNeedHelp ?? []);
 const lie = planted?.lie;
 const doors = lie === undefined ? members : await Promise.all(members.map((each) => lyingDoor(each, lie)));
 const load = new Load(doors, clientRandom);

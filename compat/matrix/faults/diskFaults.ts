@@ -56,7 +56,7 @@ async function whileSet(
 /** Flips one bit in the middle of a follower's newest file, while the follower is down. */
 function bitRot(kind: "log" | "snapshot", snapCount: string): Fault {
   return {
-    mayNeedHelp: true,
+    mayNeedHelp: ["apache"],
     keys: { snapCount },
     async strike({ follower, load, hold }) {
       const newest = (): string => follower.disk.filesOf(kind).at(-1) ?? "";
@@ -89,12 +89,12 @@ export const diskFaults: Faults = {
       `${await whileSet(scene, [scene.leader], ["isStuck", 1], "stuckCount")} syncs stuck`,
   },
   failingDisk: {
-    mayNeedHelp: true,
+    mayNeedHelp: ["zabra", "apache"],
     strike: async (scene) =>
       `${await whileSet(scene, [scene.leader], ["isFailing", 1], "failedCount")} syncs failed`,
   },
   fullDisk: {
-    mayNeedHelp: true,
+    mayNeedHelp: ["zabra", "apache"],
     keys: { snapCount: "600" },
     async strike({ leader, hold }) {
       const hasComplained = leader.watchLog(/ENOSPC|no space left/i);

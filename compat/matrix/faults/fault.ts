@@ -18,8 +18,8 @@ export interface Scene {
 export interface Fault extends Setup {
   /** Commands beyond those that each row needs. */
   readonly needs?: readonly string[];
-  /** A member may end or hang, and the supervisor helps it. Under any other fault that is a failure. */
-  readonly mayNeedHelp?: boolean;
+  /** The kinds of server that may end or hang, and get the supervisor's help. For others that is a failure. */
+  readonly mayNeedHelp?: readonly string[];
   /** Apache is known to stay down after this fault, with such a line in its log. */
   readonly stopsApache?: RegExp;
   /** The register is read without a sync. Only Zabra has a key that promises fresh data then. */

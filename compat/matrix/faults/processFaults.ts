@@ -69,7 +69,7 @@ export const processFaults: Faults = {
   },
   noDescriptors: {
     needs: ["prlimit"],
-    mayNeedHelp: true,
+    mayNeedHelp: ["zabra", "apache"],
     keys: { snapCount: "200" },
     async strike({ leader, follower, hold }) {
       const logsCount = (): number => follower.disk.filesOf("log").length;

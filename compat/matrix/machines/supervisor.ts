@@ -13,12 +13,12 @@ export class Supervisor {
   /** What had to be done, for the table. */
   readonly help: string[] = [];
   readonly #cluster: Cluster;
-  readonly #mayHelp: boolean;
+  readonly #helpedKinds: readonly string[];
   readonly #helpCounts = new Map<Member, number>();
 
-  constructor(cluster: Cluster, mayHelp: boolean) {
+  constructor(cluster: Cluster, helpedKinds: readonly string[]) {
     this.#cluster = cluster;
-    this.#mayHelp = mayHelp;
+    this.#helpedKinds = helpedKinds;
   }
 
   async recover(): Promise<void> {
@@ -26,8 +26,9 @@ export class Supervisor {
     await until("all members serve again", async () => {
       for (const member of this.#cluster.members) {
         if (await member.isServing()) continue;
+        const hangs = this.#helpedKinds.includes(member.kind) && performance.now() - sinceMs > hangMsMax;
         if (member.hasEnded) await this.#help(member, await member.endOf());
-        else if (this.#mayHelp && performance.now() - sinceMs > hangMsMax) await this.#help(member, "hangs");
+        else if (hangs) await this.#help(member, "hangs");
         else continue;
         sinceMs = performance.now();
       }
@@ -37,7 +38,7 @@ export class Supervisor {
 
   async #help(member: Member, trouble: string): Promise<void> {
     const count = this.#helpCounts.get(member) ?? 0;
-    if (!this.#mayHelp || count >= 2)
+    if (!this.#helpedKinds.includes(member.kind) || count >= 2)
       throw new Error(`server ${member.sid} ${trouble}:\n${member.server?.tail()}`);
     this.#helpCounts.set(member, count + 1);
     await member.kill();
