@@ -42,6 +42,7 @@ export interface RunResult {
   readonly violations: readonly string[];
   /** Of the whole run. */
   readonly simulatedMs: number;
+  readonly requests: number;
   readonly acked: number;
   readonly epochs: number;
   readonly faults: ReadonlyMap<string, number>;
@@ -170,6 +171,7 @@ export class EnsembleRun implements ProcessHost, ClientHost {
     return {
       simulatedMs: this.time.nowMs - beginMs,
       violations: this.violations,
+      requests: this.#clients.reduce((sum, { requestCount }) => sum + requestCount, 0),
       acked: this.#clients.reduce((sum, { ackedCount }) => sum + ackedCount, 0),
       epochs: this.#leaderByEpoch.size,
       faults: this.#faults,

@@ -8,6 +8,7 @@
 import { parseArgs } from "node:util";
 import { EnsembleRun } from "./ensembleRun.ts";
 import { mutants } from "./mutants/mutants.ts";
+import { RunTotals } from "./runTotals.ts";
 import { shrink, storyOf } from "./shrink.ts";
 
 const canary = "a leader commits without a majority";
@@ -25,15 +26,9 @@ const { values } = parseArgs({
 const first = Number(values.seed);
 const countMax = Number(values.count ?? (values.minutes === undefined ? 1 : Infinity));
 const endMs = Date.now() + Number(values.minutes ?? Infinity) * 60_000;
-const startMs = performance.now();
+const totals = new RunTotals();
 let passed = 0;
 let failed = 0;
-let acked = 0;
-let epochs = 0;
-let simulatedMs = 0;
-const faults = new Map<string, number>();
-/** How near to its bound each queue has come. */
-const highest = new Map<string, number>();
 for (let i = 0; i < countMax && Date.now() < endMs && failed === 0; i++) {
   const seed = first + i;
   const options = {
@@ -43,31 +38,22 @@ for (let i = 0; i < countMax && Date.now() < endMs && failed === 0; i++) {
     lyingDisks: values["lying-disks"],
   };
   const result = await new EnsembleRun(options).run();
-  acked += result.acked;
-  simulatedMs += result.simulatedMs;
-  epochs += result.epochs;
+  totals.add(result);
   if (result.violations.length === 0) passed++;
   else failed++;
-  for (const [name, times] of result.faults) faults.set(name, (faults.get(name) ?? 0) + times);
-  for (const [what, share] of result.highest) highest.set(what, Math.max(share, highest.get(what) ?? 0));
   if (values.trace) process.stdout.write(`${result.trace.join("\n")}\n`);
   if (result.violations.length > 0)
     process.stdout.write(
       `${storyOf(await shrink(options, result))}\nseed ${seed} fails: ${result.violations[0]}\n`,
     );
 }
-const seconds = (performance.now() - startMs) / 1000;
+const summary = totals.summary(first);
 if (await isCanaryFound()) passed++;
 else {
   failed++;
   process.stdout.write(`FAIL: ${canary}, and it was not found\n`);
 }
-process.stdout.write(
-  `${[...faults].map(([name, times]) => `${name} ${times}`).join(", ")}\n` +
-    `of its bound: ${[...highest].map(([what, share]) => `${what} ${Math.round(share * 100)} %`).join(", ")}\n` +
-    `seeds from ${first} on: ${acked} writes and reads acknowledged, ${epochs} epochs, ` +
-    `${Math.round(simulatedMs / 1000 / seconds)} simulated seconds a second\n${passed} passed, ${failed} failed\n`,
-);
+process.stdout.write(`${summary}\n${passed} passed, ${failed} failed\n`);
 
 async function isCanaryFound(): Promise<boolean> {
   const mutant = mutants[canary];

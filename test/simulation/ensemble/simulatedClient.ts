@@ -114,6 +114,11 @@ export class SimulatedClient {
     this.#bounds = bounds;
   }
 
+  /** How many requests it has sent. */
+  get requestCount(): number {
+    return this.#xid;
+  }
+
   get register(): string {
     return `/${this.name}-register`;
   }
