@@ -1,5 +1,6 @@
 import { isDataFile } from "../../src/core/storage/fileNames.ts";
 import type { DirectoryEntry, FileHandle, FileSystem, OpenMode } from "../../src/core/storage/fileSystem.ts";
+import { pooledCopy } from "./pooledCopy.ts";
 import type { SeededRandom } from "./random.ts";
 
 const sectorBytes = 512;
@@ -10,7 +11,8 @@ type FileChange =
 
 /** A change that is not safe yet, with what it takes to undo it: the length before, and what stood where it wrote. */
 interface UnsafeChange {
-  readonly made: FileChange;
+  /** Where it begins. */
+  readonly from: number;
   /** What of it may get to the disk: sectors go there whole, with what earlier writes have put into them. */
   readonly toDisk: FileChange;
   readonly lengthBefore: number;
@@ -21,6 +23,8 @@ interface UnsafeChange {
 class Inode {
   /** Has room behind the content; all of it is 0. */
   #room: Uint8Array;
+  /** Whether a file of another disk has the same room. Whoever changes it takes a copy first. */
+  #isShared = false;
   #length = 0;
   readonly #unsafe: UnsafeChange[];
   /** Changes that were made ever, those from before a crash not counted. */
@@ -45,17 +49,21 @@ class Inode {
     const lengthBefore = this.#length;
     const from = made.kind === "write" ? made.position : made.length;
     const until = made.kind === "write" ? made.position + made.bytes.length : Infinity;
-    const overwritten = this.content.slice(from, until);
+    const overwritten = pooledCopy(this.#part(from, until));
     this.changeCount++;
     this.#apply(made);
-    this.#unsafe.push({ made, toDisk: this.#inSectors(made), lengthBefore, overwritten });
+    this.#unsafe.push({ from, toDisk: this.#inSectors(made), lengthBefore, overwritten });
   }
 
   #inSectors(made: FileChange): FileChange {
     if (made.kind === "truncate") return made;
     const position = made.position - (made.position % sectorBytes);
     const end = Math.ceil((made.position + made.bytes.length) / sectorBytes) * sectorBytes;
-    return { kind: "write", position, bytes: this.content.slice(position, end) };
+    return { kind: "write", position, bytes: pooledCopy(this.#part(position, end)) };
+  }
+
+  #part(from: number, until: number): Uint8Array {
+    return this.#room.subarray(from, Math.min(until, this.#length));
   }
 
   /** The first `count` changes ever are safe, by default all. */
@@ -66,14 +74,18 @@ class Inode {
 
   /** Everything as it is, on another disk. */
   copy(): Inode {
-    return new Inode(this.content.slice(), this.#unsafe);
+    const copy = new Inode(this.content, this.#unsafe);
+    this.#isShared = true;
+    copy.#isShared = true;
+    return copy;
   }
 
   /** What a loss of power may leave: each unsafe change is there, or not, or in part. */
   survivor(random: SeededRandom): Inode {
+    if (this.#unsafe.length === 0) return this.copy();
     const survivor = new Inode(this.content.slice());
-    for (const { made, lengthBefore, overwritten } of this.#unsafe.toReversed())
-      survivor.#undo(made, lengthBefore, overwritten);
+    for (const { from, lengthBefore, overwritten } of this.#unsafe.toReversed())
+      survivor.#undo(from, lengthBefore, overwritten);
     for (const { toDisk } of this.#unsafe) {
       const fate = random.below(4);
       if (fate === 0) continue;
@@ -92,14 +104,15 @@ class Inode {
     this.#room.set(made.bytes, made.position);
   }
 
-  #undo(made: FileChange, lengthBefore: number, overwritten: Uint8Array): void {
+  #undo(from: number, lengthBefore: number, overwritten: Uint8Array): void {
     this.#resize(lengthBefore);
-    this.#room.set(overwritten, made.kind === "write" ? made.position : made.length);
+    this.#room.set(overwritten, from);
   }
 
   #resize(length: number): void {
-    if (length > this.#room.length) {
-      const room = new Uint8Array(length * 2);
+    if (length > this.#room.length || this.#isShared) {
+      const room = new Uint8Array(Math.max(length, this.#length * 2));
+      this.#isShared = false;
       room.set(this.content);
       this.#room = room;
     }
@@ -266,7 +279,7 @@ export class SimulatedDisk implements FileSystem {
     await this.#operate({ name: "syncDirectory", path: directory });
     const folder = this.#folders.get(directory);
     if (folder === undefined) throw diskError("ENOENT", directory);
-    folder.synced = new Map(folder.entries);
+    for (const change of folder.changes) applyToFolder(folder.synced, change);
     folder.changes = [];
   }
 
@@ -324,8 +337,8 @@ class SimulatedFile implements FileHandle {
     this.#operate({ name: "write", path: this.#path }).then(
       () => {
         this.#writing = false;
-        // Copied here, not before the wait: a caller that touches its block too early is found out.
-        this.#inode.change({ kind: "write", position, bytes: bytes.slice() });
+        // Read here, not before the wait: a caller that touches its block too early is found out.
+        this.#inode.change({ kind: "write", position, bytes });
         done(null);
       },
       (error: Error) => {

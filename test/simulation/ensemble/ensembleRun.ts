@@ -6,6 +6,7 @@ import { noNode } from "../../../src/core/tree/nodeRef.ts";
 import type { CommittedProposal } from "../../../src/core/storage/committedLog.ts";
 import { statBytes } from "../../../src/core/znode/statLayout.ts";
 import { dumpTree } from "../../support/treeDump.ts";
+import { pooledCopy } from "../pooledCopy.ts";
 import { SeededRandom } from "../random.ts";
 import { diskError, SimulatedDisk, type DiskOperation } from "../simulatedDisk.ts";
 import { BoundsCheck, boundsOf, type Bounds } from "./bounds.ts";
@@ -776,7 +777,7 @@ export class EnsembleRun implements ProcessHost, ClientHost {
 
   applied(sid: bigint, { zxid, data }: CommittedProposal): void {
     const known = this.#txnByZxid.get(zxid);
-    if (known === undefined) this.#txnByZxid.set(zxid, data.slice());
+    if (known === undefined) this.#txnByZxid.set(zxid, pooledCopy(data));
     else if (Buffer.compare(known, data) !== 0)
       this.violated(`server ${sid} has another transaction ${zxid.toString(16)}`);
   }
@@ -810,7 +811,8 @@ export class EnsembleRun implements ProcessHost, ClientHost {
 
   toClient(connection: ClientConnection, bytes: Uint8Array): void {
     const client = connection.transport;
-    if (client instanceof SimulatedClient) this.time.after(0.5, () => client.receive(connection, bytes));
+    if (client instanceof SimulatedClient)
+      this.time.plainlyAfter(0.5, () => client.receive(connection, bytes));
   }
 
   clientClosed(connection: ClientConnection): void {

@@ -8,6 +8,7 @@
 import { parseArgs } from "node:util";
 import { EnsembleRun } from "./ensembleRun.ts";
 import { mutants } from "./mutants/mutants.ts";
+import { reuseMemories } from "./reusedMemory.ts";
 import { RunTotals } from "./runTotals.ts";
 import { shrink, storyOf } from "./shrink.ts";
 
@@ -26,6 +27,7 @@ const { values } = parseArgs({
 const first = Number(values.seed);
 const countMax = Number(values.count ?? (values.minutes === undefined ? 1 : Infinity));
 const endMs = Date.now() + Number(values.minutes ?? Infinity) * 60_000;
+const takeMemoriesBack = reuseMemories();
 const totals = new RunTotals();
 let passed = 0;
 let failed = 0;
@@ -38,6 +40,7 @@ for (let i = 0; i < countMax && Date.now() < endMs && failed === 0; i++) {
     lyingDisks: values["lying-disks"],
   };
   const result = await new EnsembleRun(options).run();
+  takeMemoriesBack();
   totals.add(result);
   if (result.violations.length === 0) passed++;
   else failed++;

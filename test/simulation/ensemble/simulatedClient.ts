@@ -5,15 +5,10 @@ import type { ClientConnection } from "../../../src/core/server/clients/clientCo
 import { encodeUtf8 } from "../../../src/core/auth/charsets.ts";
 import { limitsPath, quotaRoot, statsPath } from "../../../src/core/tree/quota/quotaPaths.ts";
 import { openAcl } from "../../support/coreClient.ts";
-import {
-  connectFrame,
-  ReplyDecoder,
-  requestFrame,
-  type Received,
-  type Reply,
-} from "../../support/coreFrames.ts";
+import { connectFrame, type Received, type Reply } from "../../support/coreFrames.ts";
 import type { SeededRandom } from "../random.ts";
 import type { Bounds } from "./bounds.ts";
+import { ClientFrames, type RequestBody, type RequestType } from "./clientFrames.ts";
 import type { ClientLedger } from "./clientLedger.ts";
 import { ClientWire } from "./clientWire.ts";
 import type { SimulatedProcess } from "./simulatedProcess.ts";
@@ -89,7 +84,7 @@ export class SimulatedClient {
   readonly #thinkMsMax: number;
   readonly #bounds: Bounds;
   #wire: ClientWire | null = null;
-  #decoder = new ReplyDecoder();
+  #frames = new ClientFrames();
   #sessionId = 0n;
   #passwd: Uint8Array = new Uint8Array(16);
   #lastZxid = 0n;
@@ -156,7 +151,7 @@ export class SimulatedClient {
     if (made === null) return this.#connectLater();
     made.transport = this;
     this.#wire = new ClientWire(process, core, made, this.#host.time, this.#random);
-    this.#decoder = new ReplyDecoder();
+    this.#frames = new ClientFrames();
     this.#wait();
     this.#wire.send(
       connectFrame({
@@ -197,7 +192,7 @@ export class SimulatedClient {
 
   receive(connection: ClientConnection, bytes: Uint8Array): void {
     if (connection !== this.#wire?.connection) return;
-    for (const received of this.#decoder.push(bytes))
+    for (const received of this.#frames.decode(bytes))
       if (connection === this.#wire?.connection) this.#take(connection, received);
   }
 
@@ -245,9 +240,8 @@ export class SimulatedClient {
   // ---- watch ------------------------------------------------------------------------------------------------
 
   #setWatches(): void {
-    this.#decoder.sent(Xid.SET_WATCHES, OpCode.setWatches);
     this.#wire?.send(
-      requestFrame(OpCode.setWatches, Xid.SET_WATCHES, {
+      this.#frames.request(OpCode.setWatches, Xid.SET_WATCHES, {
         relativeZxid: this.#lastZxid,
         dataWatches: [sharedPath],
         existWatches: [],
@@ -276,7 +270,7 @@ export class SimulatedClient {
   #next(): void {
     if (this.#works.length > 0 || this.#phase === "stopped") return;
     const wire = this.#wire;
-    this.#host.time.after(this.#pauseMs(), () => {
+    this.#host.time.plainlyAfter(this.#pauseMs(), () => {
       if (wire === null || wire !== this.#wire || this.#works.length > 0) return;
       if (this.#phase === "last") return this.#read("get", this.register);
       if (this.#phase === "finishing") return this.#next();
@@ -389,12 +383,7 @@ export class SimulatedClient {
     this.#send(OpCode.sync, { path: "/" }, "sync", { other, value: other.acked });
   }
 
-  #send<K extends Parameters<typeof requestFrame>[0]>(
-    type: K,
-    body: Parameters<typeof requestFrame<K>>[2],
-    kind: Work["kind"],
-    more: Partial<Work>,
-  ): void {
+  #send<K extends RequestType>(type: K, body: RequestBody<K>, kind: Work["kind"], more: Partial<Work>): void {
     const { time, ledger } = this.#host;
     // Each by name: objects made of others by spreading took a twentieth of a run.
     this.#works.push({
@@ -408,9 +397,8 @@ export class SimulatedClient {
       other: more.other ?? null,
     });
     const xid = ++this.#xid;
-    this.#decoder.sent(xid, type);
     this.#wait();
-    this.#wire?.send(requestFrame(type, xid, body));
+    this.#wire?.send(this.#frames.request(type, xid, body));
   }
 
   // ---- answers ----------------------------------------------------------------------------------------------
@@ -527,5 +515,5 @@ function valueOf(data: Uint8Array | null): number {
 
 /** With so many bytes besides that mean nothing. */
 function text(value: number, more = 0): Uint8Array {
-  return new Uint8Array(Buffer.from(String(value).padEnd(more)));
+  return Buffer.from(String(value).padEnd(more), "latin1");
 }

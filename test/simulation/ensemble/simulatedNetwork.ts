@@ -1,3 +1,4 @@
+import { pooledCopy } from "../pooledCopy.ts";
 import type { SeededRandom } from "../random.ts";
 import type { VirtualTime } from "./virtualTime.ts";
 
@@ -67,7 +68,7 @@ export class SimulatedNetwork {
   }
 
   isCut(from: bigint, to: bigint): boolean {
-    return this.#cut.has(`${from}>${to}`);
+    return this.#cut.size > 0 && this.#cut.has(`${from}>${to}`);
   }
 
   get delayMs(): number {
@@ -161,7 +162,7 @@ export class StreamEnd {
 
   send(bytes: Uint8Array): void {
     if (this.isClosed) return;
-    const copy = new Uint8Array(bytes);
+    const copy = pooledCopy(bytes);
     this.unsentBytes += copy.length;
     this.other?.arrive(this, () => {
       this.#arrived(copy.length);

@@ -36,6 +36,7 @@ import {
 import { gzipDeflater, gzipInflater } from "../../../src/shell/disk/gzip.ts";
 import { SnapshotPieces } from "../../../src/shell/quorum/snapshotPieces.ts";
 import { serverOptionsOf } from "../../support/coreHarness.ts";
+import { pooledCopy } from "../pooledCopy.ts";
 import type { SeededRandom } from "../random.ts";
 import { notificationsMax, type Bounds, type BoundsCheck } from "./bounds.ts";
 import { KnownSessions } from "./knownSessions.ts";
@@ -100,6 +101,7 @@ export class SimulatedProcess
   readonly #random: SeededRandom;
   readonly #clock: Clock = { monotonicMs: 0, wallMs: 0 };
   readonly #txn = new JuteWriter();
+  readonly #reader = new JuteReader(new Uint8Array(0));
   readonly #ends = new Set<StreamEnd>();
   readonly #dirtyClients = new Set<ClientConnection>();
   readonly #dirtyHandlers = new Set<ConnectedLearner>();
@@ -346,24 +348,24 @@ export class SimulatedProcess
   #endTurn(): void {
     this.#storage?.flush();
     for (const connection of this.#dirtyClients) {
+      this.#dirtyClients.delete(connection);
       this.#seeClient(connection);
       connection.flushing = false;
-      if (connection.out.length > 0) this.#host.toClient(connection, connection.out.detach());
+      if (connection.out.length > 0) this.#host.toClient(connection, pooledCopy(taken(connection.out)));
     }
-    this.#dirtyClients.clear();
     for (const handler of this.#dirtyHandlers) {
       const link = handler.transport as Link | null;
       this.#see("bytes for a learner", handler.out.length, this.#options.bounds.learnerBytesMax);
       if (link === null || link.isStreaming || this.#isFull(link)) continue;
       this.#dirtyHandlers.delete(handler);
       handler.flushing = false;
-      if (handler.out.length > 0) link.end.send(handler.out.detach());
+      if (handler.out.length > 0) link.end.send(taken(handler.out));
     }
     const learner = this.#dirtyLearner;
     this.#dirtyLearner = null;
     if (learner !== null) {
       learner.flushing = false;
-      if (learner.out.length > 0) this.#leaderEnd?.send(learner.out.detach());
+      if (learner.out.length > 0) this.#leaderEnd?.send(taken(learner.out));
     }
     this.#holdLeader();
     const { outstandingProposals = 0 } = this.core ?? {};
@@ -488,10 +490,15 @@ export class SimulatedProcess
     return new PacketSplitter(juteLengthMax, {
       onPacket: (bytes, start, stop, filled) => {
         if (isOutdone(bytes, start, stop, filled)) return;
-        if (this.isAlive && !end.isClosed) take(QuorumPacket.decode(bytes.subarray(start, stop)));
+        if (this.isAlive && !end.isClosed) take(QuorumPacket.read(this.#readerOf(bytes, start, stop)));
       },
       onBadPacket: (reason) => this.#host.violated(`server ${this.sid}: ${reason}`),
     });
+  }
+
+  #readerOf(bytes: Uint8Array, start: number, stop: number): JuteReader {
+    this.#reader.reset(bytes, start, stop);
+    return this.#reader;
   }
 
   flushToLeader(learner: Learner): void {
@@ -567,7 +574,7 @@ export class SimulatedProcess
     const link = handler.transport as Link | null;
     this.#dirtyHandlers.delete(handler);
     if (link === null) return;
-    if (!link.isStreaming && handler.out.length > 0) link.end.send(handler.out.detach());
+    if (!link.isStreaming && handler.out.length > 0) link.end.send(taken(handler.out));
     link.end.close();
   }
 
@@ -577,7 +584,7 @@ export class SimulatedProcess
   beginStream(handler: ConnectedLearner): LearnerStream | null {
     const link = handler.transport as Link | null;
     if (link === null) return null;
-    if (handler.out.length > 0) link.end.send(handler.out.detach());
+    if (handler.out.length > 0) link.end.send(taken(handler.out));
     link.isStreaming = true;
     return {
       write: async (bytes) => {
@@ -615,7 +622,7 @@ export class SimulatedProcess
 
   /** Clients of a run never close their sessions: who does is a leader that has heard nothing for too long. */
   #seeSession(data: Uint8Array): void {
-    const { type, clientId } = TxnHeader.read(new JuteReader(data));
+    const { type, clientId } = TxnHeader.read(this.#readerOf(data, 0, data.length));
     if (type === OpCode.createSession) this.#known?.heard(clientId, this.#time.nowMs);
     if (type !== OpCode.closeSession) return;
     const silentMs = this.#known?.silentMs(clientId, this.#time.nowMs) ?? 0;
@@ -665,7 +672,7 @@ export class SimulatedProcess
   }
 
   close(connection: ClientConnection): void {
-    if (connection.out.length > 0) this.#host.toClient(connection, connection.out.detach());
+    if (connection.out.length > 0) this.#host.toClient(connection, pooledCopy(taken(connection.out)));
     this.#dirtyClients.delete(connection);
     this.#host.clientClosed(connection);
   }
@@ -687,4 +694,11 @@ class Link {
   constructor(end: StreamEnd) {
     this.end = end;
   }
+}
+
+/** Empties a writer. Returns what it had, which is valid until its next write. */
+function taken(out: JuteWriter): Uint8Array {
+  const bytes = out.view();
+  out.clear();
+  return bytes;
 }

@@ -3,10 +3,22 @@ export interface Scheduled {
   cancel(): void;
 }
 
-interface Entry {
+class Entry implements Scheduled {
   readonly atMs: number;
   readonly number: number;
   run: (() => void) | null;
+  readonly maySettle: boolean;
+
+  constructor(atMs: number, number: number, run: () => void, maySettle: boolean) {
+    this.atMs = atMs;
+    this.number = number;
+    this.run = run;
+    this.maySettle = maySettle;
+  }
+
+  cancel(): void {
+    this.run = null;
+  }
 }
 
 /** A clock that moves only when something happens, in the order of time, then of scheduling. */
@@ -16,9 +28,12 @@ export class VirtualTime {
   readonly #heap: Entry[] = [];
 
   after(ms: number, run: () => void): Scheduled {
-    const entry: Entry = { atMs: this.nowMs + ms, number: this.#number++, run };
-    this.#push(entry);
-    return { cancel: () => (entry.run = null) };
+    return this.#push(new Entry(this.nowMs + ms, this.#number++, run, true));
+  }
+
+  /** The same for what neither makes nor settles a promise. The next event does not wait for any then. */
+  plainlyAfter(ms: number, run: () => void): Scheduled {
+    return this.#push(new Entry(this.nowMs + ms, this.#number++, run, false));
   }
 
   sleep(ms: number): Promise<void> {
@@ -29,18 +44,21 @@ export class VirtualTime {
   async runUntil(untilMs: number): Promise<void> {
     // Whoever calls: from here on every step is a reaction to a promise, behind which a tick comes last.
     await Promise.resolve();
+    // The caller may have settled promises, too.
+    let isFirst = true;
     for (let next = this.#heap.at(0); next !== undefined && next.atMs <= untilMs; next = this.#heap.at(0)) {
       this.#pop();
       if (next.run === null) continue;
       this.nowMs = next.atMs;
       next.run();
       // Every promise that this has settled has its say before the next event.
-      await new Promise((resolve) => process.nextTick(resolve));
+      if (isFirst || next.maySettle) await new Promise(afterPromises);
+      isFirst = false;
     }
     this.nowMs = untilMs;
   }
 
-  #push(entry: Entry): void {
+  #push(entry: Entry): Entry {
     const heap = this.#heap;
     let at = heap.push(entry) - 1;
     while (at > 0) {
@@ -50,6 +68,7 @@ export class VirtualTime {
       at = parent;
     }
     heap[at] = entry;
+    return entry;
   }
 
   #pop(): void {
@@ -67,6 +86,10 @@ export class VirtualTime {
     }
     heap[at] = last;
   }
+}
+
+function afterPromises(resolve: (value: unknown) => void): void {
+  process.nextTick(resolve);
 }
 
 function isBefore(one: Entry, other: Entry): boolean {

@@ -1,0 +1,59 @@
+import { Xid } from "../../../protocol/flags.ts";
+import { JuteReader } from "../../../protocol/jute/reader.ts";
+import type { Codec, Infer } from "../../../protocol/jute/schema.ts";
+import { JuteWriter } from "../../../protocol/jute/writer.ts";
+import { replyBodyOf, requestBodies } from "../../../protocol/records/bodiesByOpcode.ts";
+import { ConnectResponse, ReplyHeader, WatcherEvent } from "../../../protocol/records/client.ts";
+import type { Received } from "../../support/coreFrames.ts";
+import { pooledCopy } from "../pooledCopy.ts";
+
+export type RequestType = keyof typeof requestBodies;
+export type RequestBody<K extends RequestType> = Infer<(typeof requestBodies)[K]>;
+
+const writer = new JuteWriter();
+const reader = new JuteReader(new Uint8Array(0));
+
+/** The frames of one connection. It does what `coreFrames.ts` does, without memory of its own for each frame. */
+export class ClientFrames {
+  readonly #sent: { readonly xid: number; readonly type: number }[] = [];
+  #isConnected = false;
+
+  /** Returns the frame of a request without its length. */
+  request<K extends RequestType>(type: K, xid: number, body: RequestBody<K>): Uint8Array {
+    this.#sent.push({ xid, type });
+    writer.clear();
+    writer.writeInt(xid);
+    writer.writeInt(type);
+    (requestBodies[type] as Codec<unknown>).write(writer, body);
+    return pooledCopy(writer.view());
+  }
+
+  /** Decodes what a server has written in one turn, which is whole frames. */
+  decode(bytes: Uint8Array): Received[] {
+    const received: Received[] = [];
+    for (let at = 0; at < bytes.length; at = reader.end) {
+      reader.reset(bytes, at, bytes.length);
+      const length = reader.readInt();
+      reader.end = reader.position + length;
+      received.push(this.#frame());
+    }
+    return received;
+  }
+
+  #frame(): Received {
+    if (!this.#isConnected) {
+      this.#isConnected = true;
+      return { kind: "connect", response: ConnectResponse.read(reader), readOnlyByte: null };
+    }
+    const { xid, zxid, err } = ReplyHeader.read(reader);
+    if (xid === Xid.NOTIFICATION) {
+      const { type, path } = WatcherEvent.read(reader);
+      return { kind: "event", zxid, type, path };
+    }
+    const index = this.#sent.findIndex((request) => request.xid === xid);
+    if (index < 0) throw new Error(`a reply to xid ${xid}, which nobody sent`);
+    const [{ type }] = this.#sent.splice(index, 1);
+    const body = reader.remaining === 0 ? null : (replyBodyOf(type)?.read(reader) ?? null);
+    return { kind: "reply", xid, zxid, err, type, body };
+  }
+}

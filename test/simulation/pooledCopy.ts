@@ -1,0 +1,16 @@
+const poolBytes = 64 * 1024;
+let pool = new Uint8Array(poolBytes);
+let used = 0;
+
+/** Copies bytes into memory that many copies share. Most of the time of a short copy goes into memory of its own. */
+export function pooledCopy(bytes: Uint8Array): Uint8Array {
+  const { length } = bytes;
+  if (length > poolBytes / 4) return new Uint8Array(bytes);
+  if (used + length > poolBytes) {
+    pool = new Uint8Array(poolBytes);
+    used = 0;
+  }
+  pool.set(bytes, used);
+  used += length;
+  return pool.subarray(used - length, used);
+}
