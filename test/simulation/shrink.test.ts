@@ -1,6 +1,7 @@
 import { expect } from "chai";
-import { EnsembleRun, type RunOptions, type RunResult } from "./ensemble/ensembleRun.ts";
+import { EnsembleRun } from "./ensemble/ensembleRun.ts";
 import { mutants } from "./ensemble/mutants/mutants.ts";
+import type { RunOptions, RunResult } from "./ensemble/runOptions.ts";
 import { shrink, storyOf, type Shrunk } from "./ensemble/shrink.ts";
 
 const mutant = mutants["any server alone elects itself"];

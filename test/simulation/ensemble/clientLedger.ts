@@ -19,10 +19,10 @@ export class ClientLedger {
     if (zxid > this.newestAcked) this.newestAcked = zxid;
   }
 
-  /** A read behind a sync shows everything that was acknowledged when the sync was asked for. */
-  readBehindSync(name: string, zxid: bigint, floor: bigint): void {
+  /** A read behind a sync, or a linearizable one, shows everything that was acknowledged when it was asked for. */
+  readFresh(name: string, how: string, zxid: bigint, floor: bigint): void {
     if (zxid < floor)
-      this.#violated(`${name} reads at ${hex(zxid)} behind a sync; ${hex(floor)} was acknowledged before`);
+      this.#violated(`${name} reads at ${hex(zxid)} ${how}; ${hex(floor)} was acknowledged before`);
   }
 
   sawShared(name: string, mzxid: bigint, version: number): void {

@@ -13,7 +13,7 @@ const readPauseMs = 2;
  */
 export class ClientWire {
   readonly connection: ClientConnection;
-  readonly #process: SimulatedProcess;
+  readonly process: SimulatedProcess;
   readonly #core: ZooKeeperServer;
   readonly #time: VirtualTime;
   readonly #random: SeededRandom;
@@ -28,7 +28,7 @@ export class ClientWire {
     time: VirtualTime,
     random: SeededRandom,
   ) {
-    this.#process = process;
+    this.process = process;
     this.#core = core;
     this.connection = connection;
     this.#time = time;
@@ -36,7 +36,12 @@ export class ClientWire {
   }
 
   send(bytes: Uint8Array): void {
-    this.#later(() => this.#process.frame(this.connection, bytes));
+    this.#later(() => this.process.frame(this.connection, bytes));
+  }
+
+  /** A login does not keep a session alive. */
+  logIn(bytes: Uint8Array): void {
+    this.#later(() => this.#core.frame(this.connection, bytes, 0, bytes.length));
   }
 
   end(): void {
@@ -49,11 +54,11 @@ export class ClientWire {
   }
 
   #deliver(input: () => void): void {
-    const waitMs = this.#process.pausedUntilMs - this.#time.nowMs;
+    const waitMs = this.process.pausedUntilMs - this.#time.nowMs;
     if (waitMs > 0) return void this.#time.after(waitMs, () => this.#deliver(input));
-    if (!this.#process.isAlive || this.#process.core !== this.#core) return;
+    if (!this.process.isAlive || this.process.core !== this.#core) return;
     if (this.#held.length > 0) return void this.#held.push(input);
-    if (!this.connection.paused) return this.#process.input(input);
+    if (!this.connection.paused) return this.process.input(input);
     this.#held.push(input);
     this.#readLater();
   }
@@ -61,10 +66,10 @@ export class ClientWire {
   #readLater(): void {
     this.#time.after(readPauseMs, () => {
       const { connection } = this;
-      while (this.#held.length > 0 && !connection.paused && this.#process.pausedUntilMs <= this.#time.nowMs) {
-        if (!this.#process.isAlive || this.#process.core !== this.#core) return;
+      while (this.#held.length > 0 && !connection.paused && this.process.pausedUntilMs <= this.#time.nowMs) {
+        if (!this.process.isAlive || this.process.core !== this.#core) return;
         const [input] = this.#held.splice(0, 1);
-        this.#process.input(input);
+        this.process.input(input);
       }
       if (this.#held.length > 0 && connection.phase !== "closed") this.#readLater();
     });

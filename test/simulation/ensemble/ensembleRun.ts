@@ -1,61 +1,30 @@
 import { createHash } from "node:crypto";
 import { QuorumConfig } from "../../../src/core/quorum/quorumConfig.ts";
 import type { ClientConnection } from "../../../src/core/server/clients/clientConnection.ts";
-import type { ZooKeeperServer } from "../../../src/core/server/zooKeeperServer.ts";
-import { noNode } from "../../../src/core/tree/nodeRef.ts";
 import type { CommittedProposal } from "../../../src/core/storage/committedLog.ts";
-import { statBytes } from "../../../src/core/znode/statLayout.ts";
-import { dumpTree } from "../../support/treeDump.ts";
 import { pooledCopy } from "../pooledCopy.ts";
 import { SeededRandom } from "../random.ts";
 import { diskError, SimulatedDisk, type DiskOperation } from "../simulatedDisk.ts";
 import { BoundsCheck, boundsOf, type Bounds } from "./bounds.ts";
-import type { Mutant } from "./mutants/mutant.ts";
+import type { ClientHost } from "./clientHost.ts";
 import { ClientLedger } from "./clientLedger.ts";
+import { deposeLeader } from "./deposedLeader.ts";
+import { checkAgreement, checkNothingLeft } from "./endChecks.ts";
+import type { FaultTools } from "./faultTools.ts";
 import { MembershipChanges } from "./membershipChanges.ts";
-import { wrongCounts } from "./quotaCheck.ts";
-import { sessionTimeoutMs, sharedPath, SimulatedClient, type ClientHost } from "./simulatedClient.ts";
-import { hideFile } from "./unseenFile.ts";
+import type { ProcessHost } from "./processHost.ts";
+import { thisCode, type Release } from "./release.ts";
+import { ReleaseChanges } from "./releaseChanges.ts";
+import type { RunOptions, RunResult } from "./runOptions.ts";
+import { sessionTimeoutMs, SimulatedClient } from "./simulatedClient.ts";
 import { SimulatedNetwork } from "./simulatedNetwork.ts";
-import { SimulatedProcess, type ProcessHost } from "./simulatedProcess.ts";
+import type { SimulatedProcess } from "./simulatedProcess.ts";
 import { StoredConfigs } from "./storedConfigs.ts";
+import { Swarm, type Operation } from "./swarm.ts";
+import { hideFile } from "./unseenFile.ts";
 import { VirtualTime } from "./virtualTime.ts";
-
-export interface RunOptions {
-  readonly seed: number;
-  readonly servers?: number;
-  /** Simulated time under faults. */
-  readonly seconds?: number;
-  /** Disks that only say that they sync: acknowledged before it is durable, which a run must be able to notice. */
-  readonly lyingDisks?: boolean;
-  /** A fault in the servers themselves. */
-  readonly mutant?: Mutant | null;
-  /** How many clients there are. */
-  readonly clients?: number;
-  /** Kinds of faults; all by default. */
-  readonly kinds?: readonly string[];
-  /** Numbers of the faults that are left out, from 0: for shrinking. */
-  readonly without?: ReadonlySet<number>;
-}
-
-/** What a run has seen; `violations` is empty where everything held. */
-export interface RunResult {
-  readonly violations: readonly string[];
-  /** Of the whole run. */
-  readonly simulatedMs: number;
-  readonly requests: number;
-  readonly acked: number;
-  readonly epochs: number;
-  readonly faults: ReadonlyMap<string, number>;
-  readonly expired: number;
-  /** The highest share of each bound that was seen. */
-  readonly highest: ReadonlyMap<string, number>;
-  /** How many faults there would have been. */
-  readonly faultCount: number;
-  /** Of the whole trace: equal for equal seeds. */
-  readonly digest: string;
-  readonly trace: readonly string[];
-}
+import type { Workload } from "./workloads/workload.ts";
+import { workloads } from "./workloads/workloads.ts";
 
 const tickTimeMs = 500;
 /** Faults that end servers where they stand. */
@@ -69,6 +38,8 @@ export const deaths: readonly string[] = [
   "stumble",
   "leapfrog",
 ];
+/** A quarter of the faults where two releases run. */
+const releaseKinds = ["changeRelease", "changeRelease", "changeAllReleases"];
 /** Simulated time in which all must be well again, once the faults are over. */
 const healMs = 15_000;
 const interruptionsAtEnd = 3;
@@ -97,10 +68,20 @@ export class EnsembleRun implements ProcessHost, ClientHost {
   readonly ledger = new ClientLedger((text) => this.violated(text));
   readonly boundsCheck = new BoundsCheck((text) => this.violated(text));
   quietSinceMs = Infinity;
+  hasClockJumped = false;
+  readonly operations: readonly Operation[];
+  readonly workloads: readonly Workload[];
+  readonly #hasLinearizableReads: boolean;
+  readonly #keptDeaths: readonly string[];
+  readonly #keptKinds: readonly string[];
+  readonly #tools: FaultTools;
+  readonly #releases: ReleaseChanges;
+  readonly #met = new Map<string, number>();
+  #newestEpoch = 0;
   readonly #options: Required<RunOptions>;
   readonly #bounds: Bounds;
   readonly #random: SeededRandom;
-  readonly #sids: readonly bigint[];
+  readonly sids: readonly bigint[];
   readonly #config: QuorumConfig;
   readonly #processes = new Map<bigint, SimulatedProcess>();
   readonly #disks = new Map<bigint, SimulatedDisk>();
@@ -121,25 +102,53 @@ export class EnsembleRun implements ProcessHost, ClientHost {
       clients: 4,
       without: new Set(),
       kinds: [],
+      lastRelease: null,
       ...options,
     };
     this.#bounds = boundsOf(options.seed, this.#options.servers);
     this.#random = new SeededRandom(options.seed);
     this.network = new SimulatedNetwork(this.time, this.#fork());
-    this.#sids = Array.from({ length: this.#options.servers }, (_, i) => BigInt(i + 1));
+    this.sids = Array.from({ length: this.#options.servers }, (_, i) => BigInt(i + 1));
     this.#changes = new MembershipChanges({
-      sids: this.#sids,
+      sids: this.sids,
       process: (sid) => this.process(sid),
       leaderSid: () => this.#leaderSid(),
       newestZxid: () =>
         [...this.#txnByZxid.keys()].reduce((newest, zxid) => (zxid > newest ? zxid : newest), 0n),
       storedConfigs: (sid) => this.#configs.get(sid) ?? null,
     });
-    const isHierarchical = this.#sids.length === 5 && options.seed % 8 === 4;
+    const isHierarchical = this.sids.length === 5 && options.seed % 8 === 4;
     this.#config = QuorumConfig.fromEntries([
-      ...this.#sids.map((sid) => [`server.${sid}`, `10.0.0.${sid}:2888:3888`] as const),
+      ...this.sids.map((sid) => [`server.${sid}`, `10.0.0.${sid}:2888:3888`] as const),
       ...(isHierarchical ? hierarchy : []),
     ]);
+    const swarm = new Swarm(options.seed);
+    const { mutant, lastRelease } = this.#options;
+    this.operations = swarm.operations;
+    this.workloads = (mutant?.workloads ?? swarm.workloads).map((name) => workloads[name](this));
+    this.#hasLinearizableReads = mutant?.hasLinearizableReads ?? swarm.hasLinearizableReads;
+    this.#keptDeaths = swarm.keepSome(deaths);
+    this.#keptKinds = swarm.keepSome(this.#usualKinds);
+    this.#tools = this.#lendTools();
+    this.#releases = new ReleaseChanges(this.#tools, lastRelease);
+  }
+
+  #lendTools(): FaultTools {
+    return {
+      sids: this.sids,
+      random: this.#random,
+      network: this.network,
+      clients: this.#clients,
+      process: (sid) => this.process(sid),
+      leaderSid: () => this.#leaderSid(),
+      isCatchingUp: () => this.#isCatchingUp(),
+      kill: (sid) => this.#kill(sid),
+      restart: (sid) => this.#restart(sid),
+      cutOff: (sids) => this.#cutOff(sids),
+      later: (ms, run) => this.#later(ms, run),
+      trace: (sid, text) => this.trace(sid, text),
+      met: (what) => this.met(what),
+    };
   }
 
   /** A generator of its own for each part, so that one part's questions do not change the answers of another. */
@@ -148,7 +157,7 @@ export class EnsembleRun implements ProcessHost, ClientHost {
   }
 
   async run(): Promise<RunResult> {
-    for (const sid of this.#sids) {
+    for (const sid of this.sids) {
       this.#disks.set(sid, new SimulatedDisk());
       this.#rates.set(sid, 0.98 + this.#random.next() * 0.04);
       this.#start(sid);
@@ -167,8 +176,10 @@ export class EnsembleRun implements ProcessHost, ClientHost {
       await this.time.runUntil(this.time.nowMs + 300 + this.#random.below(4000));
     }
     await this.#heal();
-    if (this.violations.length === 0) this.#check();
-    if (this.violations.length === 0) await this.#outlive();
+    if (this.violations.length === 0) checkAgreement(this);
+    // Nobody asks any more: sessions end, and what hangs on them.
+    if (this.violations.length === 0) await this.time.runUntil(this.time.nowMs + sessionTimeoutMs * 1.5);
+    if (this.violations.length === 0) checkNothingLeft(this);
     return {
       simulatedMs: this.time.nowMs - beginMs,
       violations: this.violations,
@@ -176,6 +187,7 @@ export class EnsembleRun implements ProcessHost, ClientHost {
       acked: this.#clients.reduce((sum, { ackedCount }) => sum + ackedCount, 0),
       epochs: this.#leaderByEpoch.size,
       faults: this.#faults,
+      met: this.#met,
       expired: this.#clients.reduce((sum, { expiredCount }) => sum + expiredCount, 0),
       highest: this.boundsCheck.highest,
       faultCount: this.#faultCount,
@@ -209,10 +221,11 @@ export class EnsembleRun implements ProcessHost, ClientHost {
       tickTimeMs,
       clockRate,
       hasObserverMasters,
+      hasLinearizableReads: this.#hasLinearizableReads,
       bounds: this.#bounds,
       mutant,
     };
-    const process = new SimulatedProcess(options, disk, this, random);
+    const process = this.releaseOf(sid).newProcess(options, disk, this, random);
     this.#processes.set(sid, process);
     void process.start();
   }
@@ -247,15 +260,23 @@ export class EnsembleRun implements ProcessHost, ClientHost {
     return this.process(this.#anySid());
   }
 
-  get isLedByNewest(): boolean {
-    const newest = Math.max(...this.#leaderByEpoch.keys());
-    return [...this.#processes.values()].every(
-      ({ core }) => core?.role.kind !== "leader" || Number(core.role.epochZxid >> 32n) === newest,
+  releaseOf(sid: bigint): Release {
+    return this.#releases.of(sid);
+  }
+
+  isDeposed({ core }: SimulatedProcess): boolean {
+    return core?.role.kind === "leader" && Number(core.role.epochZxid >> 32n) < this.#newestEpoch;
+  }
+
+  get isOldLeaderDeposed(): boolean {
+    if (this.#options.lastRelease === null) return false;
+    return [...this.#processes].some(
+      ([sid, each]) => this.releaseOf(sid) !== thisCode && this.isDeposed(each),
     );
   }
 
   #anySid(): bigint {
-    return this.#sids[this.#random.below(this.#sids.length)];
+    return this.sids[this.#random.below(this.sids.length)];
   }
 
   #leaderSid(): bigint {
@@ -267,10 +288,10 @@ export class EnsembleRun implements ProcessHost, ClientHost {
 
   #fault(): void {
     if (this.#isCatchingUp()) return;
-    const { kinds } = this.#options;
-    const all = kinds.length > 0 ? kinds : this.#usualKinds;
+    const { kinds, lastRelease } = this.#options;
     // Sudden death brings out the most, and comes as often as everything else together.
-    const names = kinds.length === 0 && this.#random.chance(0.4) ? deaths : all;
+    let names = kinds.length > 0 ? kinds : this.#random.chance(0.4) ? this.#keptDeaths : this.#keptKinds;
+    if (lastRelease !== null && this.#random.chance(0.25)) names = releaseKinds;
     const name = names[this.#random.below(names.length)];
     if (this.#options.without.has(this.#faultCount++)) return;
     this.#faults.set(name, (this.#faults.get(name) ?? 0) + 1);
@@ -293,6 +314,7 @@ export class EnsembleRun implements ProcessHost, ClientHost {
   get #usualKinds(): readonly string[] {
     return Object.keys(this.#kinds).filter(
       (name) =>
+        !releaseKinds.includes(name) &&
         (name !== "falseStart" || this.#options.seed % 8 === 6) &&
         (name !== "unseenFiles" || this.#options.seed % 8 === 2) &&
         (name !== "interruptChange" || this.#interruptsChanges),
@@ -312,22 +334,25 @@ export class EnsembleRun implements ProcessHost, ClientHost {
       this.#killFor(this.#anySid());
       this.#killFor(this.#anySid());
     },
-    killAll: () => this.#sids.forEach((sid) => this.#killFor(sid)),
+    killAll: () => this.sids.forEach((sid) => this.#killFor(sid)),
     isolate: () => this.#isolate(this.#anySid()),
     isolateLeader: () => this.#isolate(this.#leaderSid()),
     cutOneWay: () => this.#cutFor([[this.#anySid(), this.#anySid()]]),
     mute: () => {
       // What it says arrives late, for so short a time that nobody takes it for gone.
       const sid = this.#anySid();
-      for (const other of this.#sids) if (other !== sid) this.network.cut(sid, other);
+      for (const other of this.sids) if (other !== sid) this.network.cut(sid, other);
       this.#later(this.#random.below(2400), () => this.network.healAll());
     },
     cutFromLeader: () => {
       const leader = this.#leaderSid();
-      this.#cutFor(this.#sids.filter((sid) => sid !== leader).map((sid) => [leader, sid] as const));
+      this.#cutFor(this.sids.filter((sid) => sid !== leader).map((sid) => [leader, sid] as const));
     },
     pauseOne: () => this.#pause(this.#anySid()),
     pauseLeader: () => this.#pause(this.#leaderSid()),
+    deposeLeader: () => deposeLeader(this.#tools),
+    changeRelease: () => this.#releases.changeOne(),
+    changeAllReleases: () => this.#releases.changeAll(),
     slowLinks: () => {
       this.network.slowMs = this.#random.below(300);
       this.#later(this.#random.below(5000), () => (this.network.slowMs = 0));
@@ -356,6 +381,7 @@ export class EnsembleRun implements ProcessHost, ClientHost {
     unseenFiles: () => this.#hideFiles(),
     clockJump: () => {
       const process = this.anyProcess();
+      this.hasClockJumped = true;
       if (process !== null) process.wallSkewMs += this.#random.below(7_200_000) - 3_600_000;
     },
     connectionsLost: () => this.anyProcess()?.dropConnections(),
@@ -369,8 +395,8 @@ export class EnsembleRun implements ProcessHost, ClientHost {
     },
     bridge: () => {
       // One server hears all others, which do not hear each other in two halves.
-      const half = Math.floor(this.#sids.length / 2);
-      const [left, right] = [this.#sids.slice(0, half), this.#sids.slice(half + 1)];
+      const half = Math.floor(this.sids.length / 2);
+      const [left, right] = [this.sids.slice(0, half), this.sids.slice(half + 1)];
       this.#cutFor(
         left.flatMap((one) => right.flatMap((other) => [[one, other] as const, [other, one] as const])),
       );
@@ -380,7 +406,7 @@ export class EnsembleRun implements ProcessHost, ClientHost {
     falseStart: () => this.#falseStart(),
     powerLoss: () => {
       // What disks have not written down yet is much when they are slow.
-      for (const sid of this.#sids) this.#slowSids.add(sid);
+      for (const sid of this.sids) this.#slowSids.add(sid);
       this.#later(this.#random.below(1500), () => {
         this.#slowSids.clear();
         this.#restartAll();
@@ -388,7 +414,7 @@ export class EnsembleRun implements ProcessHost, ClientHost {
     },
     stumble: () => {
       // Each falls twice, the second time in the middle of the election and synchronisation behind the first.
-      for (const sid of this.#sids) {
+      for (const sid of this.sids) {
         this.#killFor(sid, 600);
         this.#later(200 + this.#random.below(900), () => this.#killFor(sid, 3000));
       }
@@ -405,7 +431,7 @@ export class EnsembleRun implements ProcessHost, ClientHost {
     leaderLeaves: () => this.#changes.ask((config) => this.#changes.leaves(config, this.#leaderSid())),
     joinAll: () =>
       this.#changes.ask(() => ({
-        joiningServers: this.#sids.map((sid) => this.#changes.line(sid, "participant")).join(","),
+        joiningServers: this.sids.map((sid) => this.#changes.line(sid, "participant")).join(","),
       })),
     reconfigureAndKill: () => {
       this.#kinds["changeRole"]();
@@ -414,7 +440,7 @@ export class EnsembleRun implements ProcessHost, ClientHost {
     },
     interruptChange: () => this.#interruptChange(),
     rollingRestart: () =>
-      this.#sids.forEach((sid, i) =>
+      this.sids.forEach((sid, i) =>
         this.#later(i * 2500, () => {
           if (this.#isCatchingUp()) return;
           this.#kill(sid);
@@ -444,7 +470,7 @@ export class EnsembleRun implements ProcessHost, ClientHost {
 
   /** Some start again while their disk does not show all that it has: they refuse, until it does. */
   #hideFiles(): void {
-    for (const sid of this.#sids) {
+    for (const sid of this.sids) {
       if (this.#isCatchingUp() || this.#random.chance(0.3)) continue;
       this.#kill(sid);
       const disk = this.#disks.get(sid);
@@ -500,14 +526,14 @@ export class EnsembleRun implements ProcessHost, ClientHost {
     const members = this.#changes.anyMembers(random);
     // Some may have logged much more than the others.
     const areSomeSlow = random.chance(0.5);
-    for (const sid of this.#sids) if (areSomeSlow && random.chance(0.5)) this.#slowSids.add(sid);
+    for (const sid of this.sids) if (areSomeSlow && random.chance(0.5)) this.#slowSids.add(sid);
     this.#changes.ask(() => ({ newMembers: members.join(",") }));
     this.#later(random.next() * (areSomeSlow ? 120 : 25), () => {
       this.#slowSids.clear();
-      for (const sid of this.#sids) this.#kill(sid);
+      for (const sid of this.sids) this.#kill(sid);
       if (random.chance(0.5)) this.#leavePending();
       const isAtOnce = random.chance(0.5);
-      for (const sid of this.#sids)
+      for (const sid of this.sids)
         if (isAtOnce) this.#restart(sid);
         else this.#later(random.below(600), () => this.#restart(sid));
     });
@@ -539,8 +565,8 @@ export class EnsembleRun implements ProcessHost, ClientHost {
     const leader = this.process(this.#leaderSid())?.peer?.leader ?? null;
     const followers = leader?.gauges.syncedFollowers ?? 0;
     return (
-      followers === this.#sids.length - 1 &&
-      this.#sids.every((sid) => {
+      followers === this.sids.length - 1 &&
+      this.sids.every((sid) => {
         const process = this.process(sid);
         return process !== null && process.core !== null && process.pausedUntilMs <= this.time.nowMs;
       })
@@ -565,7 +591,7 @@ export class EnsembleRun implements ProcessHost, ClientHost {
   #leapfrog(): void {
     if (!this.#areAllWell()) return;
     const leader = this.#leaderSid();
-    const others = this.#sids.filter((sid) => sid !== leader);
+    const others = this.sids.filter((sid) => sid !== leader);
     if (this.#random.chance(0.5)) others.reverse();
     const behind = others.slice(0, others.length / 2);
     const ahead = others.slice(others.length / 2);
@@ -589,10 +615,10 @@ export class EnsembleRun implements ProcessHost, ClientHost {
   #falseStart(): void {
     if (!this.#areAllWell()) return;
     const leader = this.#leaderSid();
-    const others = this.#sids.filter((sid) => sid !== leader);
+    const others = this.sids.filter((sid) => sid !== leader);
     this.#cutOff([leader]);
     this.#later(100 + this.#random.below(500), () => {
-      for (const sid of this.#sids) this.#kill(sid);
+      for (const sid of this.sids) this.#kill(sid);
       this.network.healAll();
       this.network.slowMs = 150;
       for (const sid of [leader, ...others.slice(0, others.length / 2)]) this.#restart(sid);
@@ -608,7 +634,7 @@ export class EnsembleRun implements ProcessHost, ClientHost {
 
   #cutOff(sids: readonly bigint[]): void {
     for (const sid of sids)
-      for (const other of this.#sids) {
+      for (const other of this.sids) {
         if (sids.includes(other)) continue;
         this.network.cut(sid, other);
         this.network.cut(other, sid);
@@ -623,7 +649,7 @@ export class EnsembleRun implements ProcessHost, ClientHost {
   }
 
   #restartAll(): void {
-    for (const sid of this.#sids) {
+    for (const sid of this.sids) {
       if (this.#isCatchingUp()) return;
       this.#kill(sid);
       this.#restart(sid);
@@ -632,7 +658,7 @@ export class EnsembleRun implements ProcessHost, ClientHost {
 
   #isolate(sid: bigint): void {
     this.#cutFor(
-      this.#sids.flatMap((other) =>
+      this.sids.flatMap((other) =>
         other === sid
           ? []
           : ([
@@ -666,7 +692,7 @@ export class EnsembleRun implements ProcessHost, ClientHost {
       [...this.#processes.values()].every(({ pausedUntilMs }) => pausedUntilMs <= time.nowMs);
     await this.#until(isOver, 30_000);
     this.network.healAll();
-    for (const sid of this.#sids) this.#restart(sid);
+    for (const sid of this.sids) this.#restart(sid);
     await this.#until(() => this.#isSettled(), healMs);
     for (let left = this.#interruptsChanges ? interruptionsAtEnd : 0; left > 0; left--) {
       this.trace(0n, "all fall in the middle of a reconfiguration");
@@ -686,10 +712,10 @@ export class EnsembleRun implements ProcessHost, ClientHost {
 
   /** All serve, by one configuration, whose members have the roles that it gives them. */
   #isSettled(): boolean {
-    const peers = this.#sids.map((sid) => this.process(sid)?.peer ?? null);
+    const peers = this.sids.map((sid) => this.process(sid)?.peer ?? null);
     const version = peers[0]?.config.version ?? 0n;
     if (version < this.#dueVersion) return false;
-    return this.#sids.every((sid, i) => {
+    return this.sids.every((sid, i) => {
       const core = this.process(sid)?.core ?? null;
       const config = peers[i]?.config;
       if (core === null || config === undefined || config.version !== version) return false;
@@ -697,80 +723,10 @@ export class EnsembleRun implements ProcessHost, ClientHost {
     });
   }
 
-  /** Nothing may be left of clients that have gone. */
-  #checkLeft(sid: bigint, core: ZooKeeperServer): void {
-    const left = {
-      connections: [...core.connections].length,
-      "requests in process": core.outstanding.inProcess,
-      proposals: core.outstandingProposals,
-      "watched paths": core.watches.data.pathCount,
-      "syncs that wait": this.process(sid)?.peer?.leader?.gauges.pendingSyncs ?? 0,
-    };
-    for (const [what, count] of Object.entries(left))
-      if (count !== 0) this.violated(`server ${sid} keeps ${count} ${what} of clients that have gone`);
-  }
-
   async #until(isDone: () => boolean, msMax: number): Promise<void> {
     const endMs = this.time.nowMs + msMax;
     while (this.time.nowMs < endMs && this.violations.length === 0 && !isDone())
       await this.time.runUntil(this.time.nowMs + 100);
-  }
-
-  /** Nobody asks any more: sessions end, and what hangs on them. */
-  async #outlive(): Promise<void> {
-    await this.time.runUntil(this.time.nowMs + sessionTimeoutMs * 1.5);
-    for (const sid of this.#sids) {
-      const core = this.process(sid)?.core ?? null;
-      if (core === null) this.violated(`server ${sid} does not serve any more, and nothing has happened`);
-      else if (core.timeouts.size > 0)
-        this.violated(`server ${sid} keeps ${core.timeouts.size} sessions for ever`);
-      else if (core.tree.ephemeralsCount > 0)
-        this.violated(`server ${sid} keeps ${core.tree.ephemeralsCount} ephemeral nodes of no session`);
-      else this.#checkLeft(sid, core);
-    }
-  }
-
-  #check(): void {
-    for (const sid of this.#sids)
-      if ((this.process(sid)?.core ?? null) === null)
-        this.violated(`server ${sid} does not serve at the end`);
-    for (const client of this.#clients)
-      if (!client.isIdle) this.violated(`client ${client.name} is still waiting at the end`);
-    if (this.violations.length > 0) return;
-    const trees = this.#sids.map((sid) => this.process(sid)?.core?.tree);
-    const [first, ...others] = trees.map((tree) => (tree === undefined ? {} : dumpTree(tree)));
-    for (const [i, other] of others.entries()) {
-      for (const path of new Set([...Object.keys(first), ...Object.keys(other)])) {
-        if (path.startsWith("/zookeeper/config") || first[path] === other[path]) continue;
-        this.violated(`${path} is ${first[path]} at server 1, ${other[path]} at server ${i + 2}`);
-      }
-    }
-    for (const [i, tree] of trees.entries())
-      for (const text of tree === undefined ? [] : wrongCounts(tree))
-        this.violated(`server ${i + 1}: ${text}`);
-    this.ledger.check();
-    const sessions = this.process(this.#sids[0])?.core?.timeouts;
-    for (const client of this.#clients) {
-      for (const { path, sessionId } of client.ephemerals)
-        if ((first[path] !== undefined) !== (sessions?.has(sessionId) === true))
-          this.violated(
-            `${path} ${first[path] === undefined ? "has gone before" : "has outlived"} its session`,
-          );
-      for (const path of client.created)
-        if (first[path] === undefined) this.violated(`${path} was acknowledged and is lost`);
-      for (const path of client.deleted)
-        if (first[path] !== undefined) this.violated(`${path} was deleted and is back`);
-      client.checkWatch(this.#mzxidOf(sharedPath));
-    }
-  }
-
-  #mzxidOf(path: string): bigint {
-    const tree = this.process(this.#sids[0])?.core?.tree;
-    const ref = tree?.find(path) ?? noNode;
-    if (tree === undefined || ref === noNode) return 0n;
-    const stat = new Uint8Array(statBytes);
-    tree.copyStat(ref, stat);
-    return new DataView(stat.buffer).getBigInt64(8);
   }
 
   // ---- what is seen -----------------------------------------------------------------------------------------
@@ -787,6 +743,11 @@ export class EnsembleRun implements ProcessHost, ClientHost {
     if (known !== undefined && known !== sid)
       this.violated(`servers ${known} and ${sid} both lead epoch ${epoch}`);
     this.#leaderByEpoch.set(epoch, sid);
+    this.#newestEpoch = Math.max(this.#newestEpoch, epoch);
+  }
+
+  met(what: string): void {
+    this.#met.set(what, (this.#met.get(what) ?? 0) + 1);
   }
 
   ends(sid: bigint, sessionId: bigint, silentMs: number): void {

@@ -44,7 +44,11 @@ export class MembershipChanges {
       curConfigId: -1n,
       ...asked,
     });
+    // The request has no connection, and so no login. It counts as a super user's.
+    const { access } = leader.core.options;
+    Reflect.set(access, "allows", () => true);
     leader.input(() => leader.core?.leaderWrites?.propose(OpCode.reconfig, 0n, body, null));
+    Reflect.deleteProperty(access, "allows");
   }
 
   line(sid: bigint, role: Role): string {

@@ -3,8 +3,9 @@ import { QuorumConfig } from "../../../src/core/quorum/quorumConfig.ts";
 import { SeededRandom } from "../random.ts";
 import { SimulatedDisk } from "../simulatedDisk.ts";
 import { BoundsCheck, boundsOf } from "./bounds.ts";
+import type { ProcessHost } from "./processHost.ts";
 import { SimulatedNetwork } from "./simulatedNetwork.ts";
-import { SimulatedProcess, type ProcessHost } from "./simulatedProcess.ts";
+import { SimulatedProcess } from "./simulatedProcess.ts";
 import { StoredConfigs } from "./storedConfigs.ts";
 import { VirtualTime } from "./virtualTime.ts";
 
@@ -40,6 +41,7 @@ export class QuietEnsemble {
       tickTimeMs,
       clockRate: 1,
       hasObserverMasters: false,
+      hasLinearizableReads: false,
       bounds,
       mutant: null,
     };

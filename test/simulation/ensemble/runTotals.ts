@@ -1,9 +1,10 @@
-import type { RunResult } from "./ensembleRun.ts";
+import type { RunResult } from "./runOptions.ts";
 
 /** What some runs have done together, and the processor time of all threads since the first began. */
 export class RunTotals {
   readonly #usageBefore = process.cpuUsage();
   readonly #faults = new Map<string, number>();
+  readonly #met = new Map<string, number>();
   /** How near to its bound each queue has come. */
   readonly #highest = new Map<string, number>();
   #runs = 0;
@@ -19,6 +20,7 @@ export class RunTotals {
     this.#epochs += result.epochs;
     this.#simulatedMs += result.simulatedMs;
     addCounts(this.#faults, result.faults);
+    addCounts(this.#met, result.met);
     for (const [what, share] of result.highest)
       this.#highest.set(what, Math.max(share, this.#highest.get(what) ?? 0));
   }
@@ -31,6 +33,7 @@ export class RunTotals {
     const shares = [...this.#highest].map(([what, share]) => `${what} ${Math.round(share * 100)} %`);
     return [
       `faults: ${listed(this.#faults)}`,
+      `cases met: ${listed(this.#met)}`,
       `of its bound: ${shares.join(", ")}`,
       `${this.#runs} seeds from ${firstSeed} on: ${this.#acked} writes and reads acknowledged, ${this.#epochs} epochs`,
       `${Math.round(seconds)} simulated seconds in ${processorSeconds.toFixed(1)} s of processor time: ` +

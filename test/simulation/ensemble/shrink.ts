@@ -1,4 +1,5 @@
-import { EnsembleRun, type RunOptions, type RunResult } from "./ensembleRun.ts";
+import { EnsembleRun } from "./ensembleRun.ts";
+import type { RunOptions, RunResult } from "./runOptions.ts";
 
 /** Runs that are tried at most, so that a failure is told soon. */
 const runsMax = 60;

@@ -1,5 +1,6 @@
 // A whole ensemble on a virtual clock, network and disk, from a seed: npm run simulate -- --seed N
-//   [--servers 3] [--seconds 30]   simulated time under faults
+//   [--servers 3] [--seconds N]    simulated time under faults; by default the seed decides
+//   [--mixed]                      the last release and this code together, with upgrades and downgrades
 //   [--count N | --minutes M]      so many seeds from N on
 //   [--lying-disks]                disks that acknowledge what is not durable: this must fail
 //   [--trace]                      the story of each run
@@ -7,23 +8,31 @@
 // simulator that finds nothing is not taken for servers without faults. Ends with "N passed, N failed".
 import { parseArgs } from "node:util";
 import { EnsembleRun } from "./ensembleRun.ts";
+import { loadLastRelease } from "./lastRelease.ts";
 import { mutants } from "./mutants/mutants.ts";
 import { reuseMemories } from "./reusedMemory.ts";
 import { RunTotals } from "./runTotals.ts";
 import { shrink, storyOf } from "./shrink.ts";
+import { Swarm } from "./swarm.ts";
 
 const canary = "a leader commits without a majority";
 const { values } = parseArgs({
   options: {
     seed: { type: "string", default: String(Date.now() % 1_000_000) },
     servers: { type: "string", default: "3" },
-    seconds: { type: "string", default: "30" },
+    seconds: { type: "string" },
     count: { type: "string" },
     minutes: { type: "string" },
     "lying-disks": { type: "boolean", default: false },
+    mixed: { type: "boolean", default: false },
     trace: { type: "boolean", default: false },
   },
 });
+const lastRelease = values.mixed ? await loadLastRelease() : null;
+if (typeof lastRelease === "string") {
+  process.stdout.write(`skipped: ${lastRelease}\n0 passed, 0 failed, 1 skipped\n`);
+  process.exit(0);
+}
 const first = Number(values.seed);
 const countMax = Number(values.count ?? (values.minutes === undefined ? 1 : Infinity));
 const endMs = Date.now() + Number(values.minutes ?? Infinity) * 60_000;
@@ -36,7 +45,8 @@ for (let i = 0; i < countMax && Date.now() < endMs && failed === 0; i++) {
   const options = {
     seed,
     servers: Number(values.servers),
-    seconds: Number(values.seconds),
+    seconds: Number(values.seconds ?? new Swarm(seed).seconds),
+    lastRelease,
     lyingDisks: values["lying-disks"],
   };
   const result = await new EnsembleRun(options).run();

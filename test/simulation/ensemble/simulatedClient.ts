@@ -9,64 +9,36 @@ import { connectFrame, type Received, type Reply } from "../../support/coreFrame
 import type { SeededRandom } from "../random.ts";
 import type { Bounds } from "./bounds.ts";
 import { ClientFrames, type RequestBody, type RequestType } from "./clientFrames.ts";
-import type { ClientLedger } from "./clientLedger.ts";
+import type { ClientHost } from "./clientHost.ts";
 import { ClientWire } from "./clientWire.ts";
-import type { SimulatedProcess } from "./simulatedProcess.ts";
-import type { Scheduled, VirtualTime } from "./virtualTime.ts";
-
-/** What a client asks of the simulation. */
-export interface ClientHost {
-  readonly time: VirtualTime;
-  /** A server that may take it, or not. */
-  anyProcess(): SimulatedProcess | null;
-  violated(text: string): void;
-  readonly ledger: ClientLedger;
-  /** All of them, itself included. */
-  readonly clients: readonly SimulatedClient[];
-  /**
-   * Whether nobody believes that it leads who has been followed by another leader. Until it learns of that, one that stood
-   * still answers a sync: ZooKeeper's sync asks no quorum.
-   */
-  readonly isLedByNewest: boolean;
-  /** Those that a leader has begun to close. */
-  readonly endedSessions: ReadonlySet<bigint>;
-  /** Since when nothing has gone wrong; Infinity while faults may come. */
-  readonly quietSinceMs: number;
-}
-
-/** A request under way. */
-interface Work {
-  readonly kind:
-    "create" | "delete" | "set" | "both" | "limit" | "get" | "setShared" | "look" | "sync" | "peek";
-  readonly sentMs: number;
-  /** The newest write that anybody had been told of when this, or the sync before it, was asked for. */
-  readonly floor: bigint;
-  readonly path: string;
-  /** Of the own register; of another's behind a sync: what it must be at least. */
-  readonly value: number;
-  readonly isEphemeral: boolean;
-  /** Whether no old leader was about when it was asked for. */
-  readonly isCertain: boolean;
-  readonly other: SimulatedClient | null;
-}
+import { readTypes, writeTypes, type Work } from "./clientWork.ts";
+import { dataOf, valueOf } from "./numberData.ts";
+import { sharedPath, SharedWatch } from "./sharedWatch.ts";
+import type { Operation } from "./swarm.ts";
+import type { Scheduled } from "./virtualTime.ts";
+import { UserWorkloads, type Sender } from "./workloads/userWorkloads.ts";
+import { noWatches, type Request } from "./workloads/workload.ts";
 
 export const sessionTimeoutMs = 8000;
 /** After so long without an answer, or less, it goes to another server. */
 const patienceMsMax = 4000;
 /** Requests that are sent without waiting for an answer. */
 const pipelinedMax = 4;
-/** What all clients write and watch. */
-export const sharedPath = "/shared";
+/** Share of the questions that go to workloads. */
+const workloadShare = 0.4;
 const nodeExists = -110;
 const noNode = -101;
 
 /**
  * A client: it creates and deletes nodes, sets and reads a register of its own and one of all, watches that, looks at
  * the others' registers behind a sync, moves from server to server with its session, falls silent now and then, and
- * remembers what it was told.
+ * remembers what it was told. In between it takes part in the workloads of its run.
  */
-export class SimulatedClient {
+export class SimulatedClient implements Sender {
   readonly name: string;
+  readonly random: SeededRandom;
+  sessionId = 0n;
+  lastZxid = 0n;
   /** Nodes whose creation was acknowledged, by this client's session or one before, and that were not to be deleted. */
   readonly created = new Set<string>();
   /** Nodes whose deletion was acknowledged. */
@@ -79,22 +51,20 @@ export class SimulatedClient {
   ackedCount = 0;
   expiredCount = 0;
   readonly #host: ClientHost;
-  readonly #random: SeededRandom;
   /** Between an answer and the next question, at most. */
   readonly #thinkMsMax: number;
   readonly #bounds: Bounds;
   #wire: ClientWire | null = null;
   #frames = new ClientFrames();
-  #sessionId = 0n;
   #passwd: Uint8Array = new Uint8Array(16);
-  #lastZxid = 0n;
   #xid = 0;
   #made = 0;
   #hasQuota = false;
   #hasShared = false;
   readonly #works: Work[] = [];
-  /** The shared node's last change when a watch was left on it; null: there is no watch. */
-  #watchedMzxid: bigint | null = null;
+  readonly #watch = new SharedWatch((text) => this.violated(`${this.name} ${text}`));
+  readonly #workloads: UserWorkloads;
+  #lookAtMs: number | null = null;
   /** When the newest request was sent that was answered, and in which session. */
   #askedMs = 0;
   #askedSessionId = 0n;
@@ -104,9 +74,10 @@ export class SimulatedClient {
   constructor(name: string, host: ClientHost, random: SeededRandom, thinkMsMax: number, bounds: Bounds) {
     this.name = name;
     this.#host = host;
-    this.#random = random;
+    this.random = random;
     this.#thinkMsMax = thinkMsMax;
     this.#bounds = bounds;
+    this.#workloads = new UserWorkloads(this, host.workloads);
   }
 
   /** How many requests it has sent. */
@@ -119,7 +90,7 @@ export class SimulatedClient {
   }
 
   begin(): void {
-    this.#host.time.after(this.#random.below(100), () => this.#connect());
+    this.#host.time.after(this.random.below(100), () => this.#connect());
   }
 
   /** What is under way is finished; after a silence that is a little shorter than its session one last question. */
@@ -133,8 +104,13 @@ export class SimulatedClient {
 
   /** To be asked at the end: has a change of the shared node been kept from it? */
   checkWatch(mzxid: bigint): void {
-    if (this.#wire !== null && this.#watchedMzxid !== null && mzxid > this.#watchedMzxid)
-      this.#host.violated(`${this.name} was never told of a change of ${sharedPath} that it watches`);
+    if (this.#wire !== null) this.#watch.check(mzxid);
+  }
+
+  /** If it is connected to one of these servers, it asks nothing for so long, and then for what others have written. */
+  lookLater(sids: readonly bigint[], ms: number): void {
+    if (this.#wire !== null && sids.includes(this.#wire.process.sid))
+      this.#lookAtMs = this.#host.time.nowMs + ms;
   }
 
   // ---- connection -------------------------------------------------------------------------------------------
@@ -150,22 +126,22 @@ export class SimulatedClient {
     });
     if (made === null) return this.#connectLater();
     made.transport = this;
-    this.#wire = new ClientWire(process, core, made, this.#host.time, this.#random);
+    this.#wire = new ClientWire(process, core, made, this.#host.time, this.random);
     this.#frames = new ClientFrames();
     this.#wait();
     this.#wire.send(
       connectFrame({
         timeOut: sessionTimeoutMs,
-        sessionId: this.#sessionId,
+        sessionId: this.sessionId,
         passwd: this.#passwd,
-        lastZxidSeen: this.#lastZxid,
+        lastZxidSeen: this.lastZxid,
       }),
     );
   }
 
   #connectLater(): void {
     if (this.#phase === "stopped") return;
-    this.#host.time.after(20 + this.#random.below(200), () => this.#connect());
+    this.#host.time.after(20 + this.random.below(200), () => this.#connect());
   }
 
   /** The connection is gone, from this end or the other. */
@@ -180,7 +156,7 @@ export class SimulatedClient {
   #wait(): void {
     this.#patience?.cancel();
     const wire = this.#wire;
-    this.#patience = this.#host.time.after(300 + this.#random.below(patienceMsMax - 300), () => {
+    this.#patience = this.#host.time.after(300 + this.random.below(patienceMsMax - 300), () => {
       if (wire !== null && wire === this.#wire) this.#leave(wire);
     });
   }
@@ -198,8 +174,9 @@ export class SimulatedClient {
 
   #take(connection: ClientConnection, received: Received): void {
     if (received.kind === "connect") this.#connected(connection, received.response);
-    else if (received.kind === "event") this.#told();
-    else this.#answered(received);
+    else if (received.kind === "reply") this.#answered(received);
+    else if (received.path === sharedPath) this.#watch.told();
+    else this.#workloads.told(received);
   }
 
   #connected(
@@ -211,10 +188,15 @@ export class SimulatedClient {
       this.#expired();
       return this.lost(connection);
     }
-    if (sessionId !== this.#sessionId) this.#watchedMzxid = null;
-    this.#sessionId = sessionId;
+    const isSameSession = sessionId === this.sessionId;
+    if (!isSameSession) this.#watch.forget();
+    this.sessionId = sessionId;
     this.#passwd = passwd ?? new Uint8Array(16);
-    if (this.#watchedMzxid !== null) this.#setWatches();
+    if (this.#watch.isSet) {
+      const lists = { ...noWatches, relativeZxid: this.lastZxid, dataWatches: [sharedPath] };
+      this.#wire?.send(this.#frames.request(OpCode.setWatches, Xid.SET_WATCHES, lists));
+    }
+    this.#workloads.connected(isSameSession);
     this.#next();
   }
 
@@ -225,44 +207,16 @@ export class SimulatedClient {
   #expired(): void {
     const { time, quietSinceMs, endedSessions } = this.#host;
     const silentMs = time.nowMs - this.#askedMs;
-    const isAnswered = this.#askedSessionId === this.#sessionId && this.#sessionId !== 0n;
-    if (isAnswered && !endedSessions.has(this.#sessionId))
+    const isAnswered = this.#askedSessionId === this.sessionId && this.sessionId !== 0n;
+    if (isAnswered && !endedSessions.has(this.sessionId))
       this.#host.violated(`${this.name} is told that its session is over, which nobody has ended`);
     // When all is well, what one server has heard is soon known to the leader.
-    if (this.#sessionId !== 0n && this.#askedMs >= quietSinceMs && silentMs < sessionTimeoutMs * 0.9)
+    if (this.sessionId !== 0n && this.#askedMs >= quietSinceMs && silentMs < sessionTimeoutMs * 0.9)
       this.#host.violated(`${this.name} has lost its session ${Math.round(silentMs)} ms after an answer`);
     this.expiredCount++;
-    this.#sessionId = 0n;
+    this.sessionId = 0n;
     this.#passwd = new Uint8Array(16);
-    this.#watchedMzxid = null;
-  }
-
-  // ---- watch ------------------------------------------------------------------------------------------------
-
-  #setWatches(): void {
-    this.#wire?.send(
-      this.#frames.request(OpCode.setWatches, Xid.SET_WATCHES, {
-        relativeZxid: this.#lastZxid,
-        dataWatches: [sharedPath],
-        existWatches: [],
-        childWatches: [],
-      }),
-    );
-  }
-
-  #told(): void {
-    if (this.#watchedMzxid === null)
-      this.#host.violated(`${this.name} is told of a change that it did not watch`);
-    this.#watchedMzxid = null;
-  }
-
-  #looked(mzxid: bigint): void {
-    const watched = this.#watchedMzxid;
-    if (watched !== null && mzxid > watched)
-      this.#host.violated(
-        `${this.name} sees ${sharedPath} at ${mzxid.toString(16)} before it is told of the change`,
-      );
-    this.#watchedMzxid = mzxid;
+    this.#watch.forget();
   }
 
   // ---- questions --------------------------------------------------------------------------------------------
@@ -273,24 +227,28 @@ export class SimulatedClient {
     this.#host.time.plainlyAfter(this.#pauseMs(), () => {
       if (wire === null || wire !== this.#wire || this.#works.length > 0) return;
       if (this.#phase === "last") return this.#read("get", this.register);
-      if (this.#phase === "finishing") return this.#next();
-      if (this.#random.chance(this.#host.quietSinceMs === Infinity ? 0.003 : 0.02)) return this.#leave(wire);
-      if (this.#bounds.burstMax > 0 && this.acked >= 0 && this.#random.chance(0.003)) return this.#askMuch();
+      if (this.#phase === "finishing" || (this.#lookAtMs ?? 0) > this.#host.time.nowMs) return this.#next();
+      if (this.#lookAtMs !== null) {
+        this.#lookAtMs = null;
+        return this.#sync();
+      }
+      if (this.random.chance(this.#host.quietSinceMs === Infinity ? 0.003 : 0.02)) return this.#leave(wire);
+      if (this.#bounds.burstMax > 0 && this.acked >= 0 && this.random.chance(0.003)) return this.#askMuch();
       for (let count = 1 + this.#burst(); count > 0; count--) this.#ask();
     });
   }
 
   /** More than its server lets through at once: anything, or reads that wait behind a write. */
   #askMuch(): void {
-    const isReader = this.#random.chance(0.5);
+    const isReader = this.random.chance(0.5);
     this.#set(this.register, ++this.sent, "set");
-    for (let count = this.#random.below(this.#bounds.burstMax); count > 0; count--)
+    for (let count = this.random.below(this.#bounds.burstMax); count > 0; count--)
       if (isReader) this.#read("get", this.register);
       else this.#ask();
   }
 
   #burst(): number {
-    return this.#random.chance(0.2) ? this.#random.below(pipelinedMax) : 0;
+    return this.random.chance(0.2) ? this.random.below(pipelinedMax) : 0;
   }
 
   #pauseMs(): number {
@@ -299,35 +257,41 @@ export class SimulatedClient {
       return sessionTimeoutMs * 0.75;
     }
     // Silence, too, must not cost a session.
-    if (this.#random.chance(0.004)) return this.#random.below(sessionTimeoutMs * 0.7);
-    return this.#random.below(this.#thinkMsMax);
+    if (this.random.chance(0.004)) return this.random.below(sessionTimeoutMs * 0.7);
+    return this.random.below(this.#thinkMsMax);
   }
 
   #ask(): void {
-    if (this.#bounds.hasQuotas && this.acked >= 0 && this.#random.chance(this.#hasQuota ? 0.01 : 0.3))
+    if (this.#bounds.hasQuotas && this.acked >= 0 && this.random.chance(this.#hasQuota ? 0.01 : 0.3))
       return this.#limit();
-    const dice = this.#random.below(16);
     if (this.acked < 0 || !this.#hasShared) {
       // These come first.
       this.sent = Math.max(this.sent, 0);
-      this.#create(this.acked < 0 ? this.register : sharedPath, 0);
-    } else if (dice < 2) this.#create(this.#newPath("e"), 1);
-    else if (dice < 4) this.#create(this.#newPath(), 0);
-    else if (dice === 4) this.#delete();
-    else if (dice === 5) this.#both();
-    else if (dice < 9) this.#set(this.register, ++this.sent, "set");
-    else if (dice < 11) this.#set(sharedPath, this.#xid, "setShared");
-    else if (dice < 13) this.#read("look", sharedPath);
-    else if (dice < 14) this.#read("get", this.register);
-    else this.#sync();
+      return this.#create(this.acked < 0 ? this.register : sharedPath, 0);
+    }
+    if (this.random.chance(workloadShare) && this.#workloads.ask()) return;
+    const { operations } = this.#host;
+    this.#operations[operations[this.random.below(operations.length)]]();
   }
+
+  readonly #operations: Readonly<Record<Operation, () => void>> = {
+    ephemeral: () => this.#create(this.#newPath("e"), 1),
+    create: () => this.#create(this.#newPath(), 0),
+    delete: () => this.#delete(),
+    both: () => this.#both(),
+    set: () => this.#set(this.register, ++this.sent, "set"),
+    setShared: () => this.#set(sharedPath, this.#xid, "setShared"),
+    look: () => this.#read("look", sharedPath),
+    get: () => this.#read("get", this.register),
+    sync: () => this.#sync(),
+  };
 
   #newPath(kind = ""): string {
     return `${this.#bounds.hasQuotas ? `${this.register}/` : `/${this.name}-`}${kind}${this.#made++}`;
   }
 
   #create(path: string, flags: number): void {
-    this.#send(OpCode.create, { path, data: text(0), acl: openAcl, flags }, "create", {
+    this.#send(OpCode.create, { path, data: dataOf(0), acl: openAcl, flags }, "create", {
       path,
       isEphemeral: flags === 1,
     });
@@ -343,7 +307,7 @@ export class SimulatedClient {
 
   #set(path: string, value: number, kind: "set" | "setShared"): void {
     const { dataBytesMax } = this.#bounds;
-    const data = text(value, dataBytesMax === 0 ? 0 : this.#random.below(dataBytesMax));
+    const data = dataOf(value, dataBytesMax === 0 ? 0 : this.random.below(dataBytesMax));
     this.#send(OpCode.setData, { path, data, version: -1 }, kind, { path, value });
   }
 
@@ -352,8 +316,8 @@ export class SimulatedClient {
     const path = this.#newPath();
     const value = ++this.sent;
     const ops = [
-      { type: OpCode.setData, record: { path: this.register, data: text(value), version: -1 } },
-      { type: OpCode.create, record: { path, data: text(value), acl: openAcl, flags: 0 } },
+      { type: OpCode.setData, record: { path: this.register, data: dataOf(value), version: -1 } },
+      { type: OpCode.create, record: { path, data: dataOf(value), acl: openAcl, flags: 0 } },
     ] as const;
     this.#send(OpCode.multi, [...ops], "both", { path, value });
   }
@@ -376,11 +340,29 @@ export class SimulatedClient {
     this.#send(OpCode.getData, { path, watch: kind === "look" }, kind, { path, ...more });
   }
 
-  /** What others were told before must be seen behind it. */
+  /** What others were told before must be seen behind it. With linearizable reads, it must be seen without. */
   #sync(): void {
     const { clients } = this.#host;
-    const other = clients[this.#random.below(clients.length)];
-    this.#send(OpCode.sync, { path: "/" }, "sync", { other, value: other.acked });
+    const other = clients[this.random.below(clients.length)];
+    const process = this.#wire?.process;
+    if (process !== undefined && this.#host.isDeposed(process))
+      this.#host.met("questions to a deposed leader");
+    if (process?.hasLinearizableReads === true && !this.#host.isOldLeaderDeposed && this.random.chance(0.5))
+      this.#read("peek", other.register, { other, value: other.acked });
+    else this.#send(OpCode.sync, { path: "/" }, "sync", { other, value: other.acked });
+  }
+
+  send({ type, body }: Request, answered: (reply: Reply) => void): void {
+    this.#send(type, body, "workload", { answered });
+  }
+
+  logIn(credentials: string): void {
+    const body = { type: 0, scheme: "digest", auth: encodeUtf8(credentials) };
+    this.#wire?.logIn(this.#frames.request(OpCode.auth, Xid.AUTH, body));
+  }
+
+  violated(text: string): void {
+    this.#host.violated(text);
   }
 
   #send<K extends RequestType>(type: K, body: RequestBody<K>, kind: Work["kind"], more: Partial<Work>): void {
@@ -393,8 +375,10 @@ export class SimulatedClient {
       path: more.path ?? "/",
       value: more.value ?? 0,
       isEphemeral: more.isEphemeral ?? false,
-      isCertain: more.isCertain ?? this.#host.isLedByNewest,
+      isCertain: !this.#host.isOldLeaderDeposed,
+      isBehindSync: more.isBehindSync ?? false,
       other: more.other ?? null,
+      answered: more.answered ?? null,
     });
     const xid = ++this.#xid;
     this.#wait();
@@ -405,29 +389,33 @@ export class SimulatedClient {
 
   #answered(reply: Reply): void {
     const { xid, zxid } = reply;
-    if (zxid < this.#lastZxid)
-      this.#host.violated(`${this.name} has gone back from ${this.#lastZxid} to ${zxid}`);
-    if (zxid > 0n) this.#lastZxid = zxid;
-    if (xid === Xid.SET_WATCHES) return;
+    if (zxid < this.lastZxid && xid !== Xid.AUTH)
+      this.#host.violated(`${this.name} has gone back from ${this.lastZxid} to ${zxid}`);
+    if (zxid > 0n) this.lastZxid = zxid;
+    if (xid === Xid.SET_WATCHES || xid === Xid.AUTH) return;
     const work = this.#works.shift();
     if (work === undefined || xid !== this.#xid - this.#works.length)
       return this.#host.violated(`${this.name}: an answer to ${xid} out of its turn`);
     this.#patience?.cancel();
     this.#askedMs = work.sentMs;
-    this.#askedSessionId = this.#sessionId;
+    this.#askedSessionId = this.sessionId;
     this.#done(work, reply);
     if (this.#works.length > 0) return this.#wait();
-    if (work.kind === "sync" && reply.err === 0 && work.isCertain && this.#host.isLedByNewest)
-      return this.#read("peek", work.other?.register ?? "/", { ...work, path: work.other?.register ?? "/" });
+    if (work.kind === "sync" && reply.err === 0 && work.isCertain) {
+      const path = work.other?.register ?? "/";
+      return this.#read("peek", path, { ...work, path, isBehindSync: true });
+    }
     if (this.#phase === "last" && work.kind === "get") this.#phase = "stopped";
     this.#next();
   }
 
-  #done(work: Work, { err, zxid, body }: Reply): void {
+  #done(work: Work, reply: Reply): void {
+    const { type, err, zxid, body } = reply;
     const { ledger } = this.#host;
     if (err === 0) this.ackedCount++;
-    if (err === 0 && ["create", "delete", "set", "setShared", "both"].includes(work.kind))
-      ledger.wrote(this.name, zxid, work.floor);
+    if (err === 0 && writeTypes.has(type)) ledger.wrote(this.name, zxid, work.floor);
+    if (work.isCertain && readTypes.has(type) && this.#wire?.process.hasLinearizableReads === true)
+      ledger.readFresh(this.name, "with linearizable reads", zxid, work.floor);
     switch (work.kind) {
       case "create":
         return this.#createdNode(work, err);
@@ -454,6 +442,8 @@ export class SimulatedClient {
         return this.#readRegister(err, body);
       case "peek":
         return this.#peeked(work, err, zxid, body);
+      case "workload":
+        return work.answered?.(reply);
       case "sync":
       case "limit":
         return;
@@ -468,7 +458,7 @@ export class SimulatedClient {
     // An earlier attempt may have come through without an answer.
     const isOnce = work.path !== this.register && work.path !== sharedPath;
     if (err !== 0 && (err !== nodeExists || isOnce)) return this.#refused(work, err);
-    if (work.isEphemeral) this.ephemerals.push({ path: work.path, sessionId: this.#sessionId });
+    if (work.isEphemeral) this.ephemerals.push({ path: work.path, sessionId: this.sessionId });
     else if (work.path === this.register) this.acked = Math.max(this.acked, 0);
     else if (work.path === sharedPath) this.#hasShared = true;
     else this.created.add(work.path);
@@ -476,7 +466,7 @@ export class SimulatedClient {
 
   #sawShared({ stat }: GetDataResponse): void {
     this.#host.ledger.sawShared(this.name, stat.mzxid, stat.version);
-    this.#looked(stat.mzxid);
+    this.#watch.looked(stat.mzxid);
   }
 
   #readRegister(err: number, body: unknown): void {
@@ -500,20 +490,8 @@ export class SimulatedClient {
 
   #peeked(work: Work, err: number, zxid: bigint, body: unknown): void {
     const value = err === 0 ? valueOf((body as GetDataResponse).data) : -1;
-    const whose = work.other?.name ?? "";
-    if (value < work.value)
-      this.#host.violated(
-        `${this.name} reads ${value} of ${whose} behind a sync; ${work.value} was acknowledged`,
-      );
-    this.#host.ledger.readBehindSync(this.name, zxid, work.floor);
+    const read = `${value} of ${work.other?.name} ${work.isBehindSync ? "behind a sync" : "by a linearizable read"}`;
+    if (value < work.value) this.#host.violated(`${this.name} reads ${read}; ${work.value} was acknowledged`);
+    if (work.isBehindSync) this.#host.ledger.readFresh(this.name, "behind a sync", zxid, work.floor);
   }
-}
-
-function valueOf(data: Uint8Array | null): number {
-  return data === null ? -1 : Number(Buffer.from(data).toString());
-}
-
-/** With so many bytes besides that mean nothing. */
-function text(value: number, more = 0): Uint8Array {
-  return Buffer.from(String(value).padEnd(more), "latin1");
 }

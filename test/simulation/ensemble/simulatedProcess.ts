@@ -1,5 +1,5 @@
 import type { Clock } from "../../../src/core/clock.ts";
-import type { Notification } from "../../../protocol/records/election.ts";
+import { Notification } from "../../../protocol/records/election.ts";
 import { isOutdone, PacketSplitter } from "../../../protocol/quorumPackets.ts";
 import { JuteReader } from "../../../protocol/jute/reader.ts";
 import { JuteWriter } from "../../../protocol/jute/writer.ts";
@@ -28,61 +28,23 @@ import { Storage } from "../../../src/core/storage/storage.ts";
 import { DataTree } from "../../../src/core/tree/dataTree.ts";
 import type { Learner, LearnerPort } from "../../../src/core/zab/learner/learner.ts";
 import type { ConnectedLearner } from "../../../src/core/zab/leader/connectedLearner.ts";
-import {
-  CommittedLog,
-  commitLogCountMin,
-  type CommittedProposal,
-} from "../../../src/core/storage/committedLog.ts";
+import { CommittedLog, commitLogCountMin } from "../../../src/core/storage/committedLog.ts";
 import { gzipDeflater, gzipInflater } from "../../../src/shell/disk/gzip.ts";
 import { SnapshotPieces } from "../../../src/shell/quorum/snapshotPieces.ts";
 import { serverOptionsOf } from "../../support/coreHarness.ts";
 import { pooledCopy } from "../pooledCopy.ts";
 import type { SeededRandom } from "../random.ts";
-import { notificationsMax, type Bounds, type BoundsCheck } from "./bounds.ts";
+import { notificationsMax } from "./bounds.ts";
 import { KnownSessions } from "./knownSessions.ts";
-import type { StoredConfigs } from "./storedConfigs.ts";
+import type { ProcessHost, ProcessOptions } from "./processHost.ts";
 import type { SimulatedDisk } from "../simulatedDisk.ts";
-import { withChanged, type Mutant, type MutantTools } from "./mutants/mutant.ts";
+import { withChanged, type MutantTools } from "./mutants/mutant.ts";
 import type { Endpoint, SimulatedNetwork, StreamEnd } from "./simulatedNetwork.ts";
 import type { Scheduled } from "./virtualTime.ts";
 
 const folder = "/data/version-2";
 const juteLengthMax = 1 << 21;
-const rules = { digestEnabled: true, extendedTypesEnabled: false, emulate353TTLNodes: false };
-
-/** What a process tells the simulation around it. */
-export interface ProcessHost {
-  readonly boundsCheck: BoundsCheck;
-  readonly network: SimulatedNetwork;
-  /** The process that runs as server `sid` now; null while it is down. */
-  process(sid: bigint): SimulatedProcess | null;
-  /** A transaction has taken effect, or is taken for the ensemble's. */
-  applied(sid: bigint, proposal: CommittedProposal): void;
-  leads(sid: bigint, epoch: number): void;
-  /** A leader ends a session; `silentMs` by its own clock is how long it can have heard nothing of it. */
-  ends(sid: bigint, sessionId: bigint, silentMs: number): void;
-  trace(sid: bigint, text: string): void;
-  /** Something that must never happen. */
-  violated(text: string): void;
-  /** The server has ended itself, since its disk has failed or is damaged, as it should where a fault did that. */
-  ended(sid: bigint, error: unknown): void;
-  /** A client's bytes, or the end of its connection. */
-  toClient(connection: ClientConnection, bytes: Uint8Array): void;
-  clientClosed(connection: ClientConnection): void;
-}
-
-export interface ProcessOptions {
-  readonly sid: bigint;
-  readonly configs: StoredConfigs;
-  readonly tickTimeMs: number;
-  /** How fast its clocks go, 1 as time does. */
-  readonly clockRate: number;
-  /** Followers take observers in the place of the leader. */
-  readonly hasObserverMasters: boolean;
-  readonly bounds: Bounds;
-  /** A fault in the server itself; null for ours. */
-  readonly mutant: Mutant | null;
-}
+const rules = { digestEnabled: true, extendedTypesEnabled: true, emulate353TTLNodes: false };
 
 /** One life of a server: from its start to its kill; the disk outlives it. */
 export class SimulatedProcess
@@ -96,6 +58,7 @@ export class SimulatedProcess
   wallSkewMs = 0;
   core: ZooKeeperServer | null = null;
   peer: QuorumPeer | null = null;
+  listening: LearnerPort | null = null;
   readonly #options: ProcessOptions;
   readonly #host: ProcessHost;
   readonly #random: SeededRandom;
@@ -111,7 +74,6 @@ export class SimulatedProcess
   #leaderEnd: StreamEnd | null = null;
   #leaderSplitter: PacketSplitter | null = null;
   #raw: SnapshotPieces | null = null;
-  #listening: LearnerPort | null = null;
   #timer: Scheduled | null = null;
   #timerMs = Infinity;
   #isInInput = false;
@@ -130,6 +92,10 @@ export class SimulatedProcess
 
   get #time(): SimulatedNetwork["time"] {
     return this.#host.network.time;
+  }
+
+  get hasLinearizableReads(): boolean {
+    return this.#options.hasLinearizableReads;
   }
 
   get data(): PeerData | null {
@@ -438,16 +404,14 @@ export class SimulatedProcess
   // ---- votes ------------------------------------------------------------------------------------------------
 
   notify(sid: bigint, notification: Notification): void {
-    this.#host.network.datagram(
-      this,
-      () => this.#host.process(sid),
-      sid,
-      () => {
-        const target = this.#host.process(sid);
-        target?.input(() => target.peer?.heard(this.sid, notification));
-      },
-    );
+    const bytes = Notification.encode(notification);
+    const target = (): SimulatedProcess | null => this.#host.process(sid);
+    this.#host.network.datagram(this, target, sid, () => target()?.hear(this.sid, bytes));
     this.#see("notifications under way", this.#host.network.underWay(this.sid, sid), notificationsMax);
+  }
+
+  hear(sid: bigint, bytes: Uint8Array): void {
+    this.input(() => this.peer?.heard(sid, Notification.decode(bytes)));
   }
 
   // ---- the way to a leader ----------------------------------------------------------------------------------
@@ -461,7 +425,7 @@ export class SimulatedProcess
         if (this.isAlive) this.#time.after(1000, refused);
         return;
       }
-      if (target === null || target.#listening !== port) return refused();
+      if (target === null || target.listening !== port) return refused();
       const [near, far] = network.stream(this, target);
       this.#ends.add(near);
       this.#leaderEnd = near;
@@ -481,7 +445,7 @@ export class SimulatedProcess
           this.input(() => this.peer?.leaderLost(learner, "closed"));
         },
       };
-      target.#accept(far);
+      target.accept(far);
       this.input(() => this.peer?.leaderConnected(learner));
     });
   }
@@ -542,14 +506,14 @@ export class SimulatedProcess
   // ---- the learners of a leader -----------------------------------------------------------------------------
 
   listen(port: LearnerPort): void {
-    this.#listening = port;
+    this.listening = port;
   }
 
   unlisten(): void {
-    this.#listening = null;
+    this.listening = null;
   }
 
-  #accept(end: StreamEnd): void {
+  accept(end: StreamEnd): void {
     const handler = this.peer?.accept("simulated") ?? null;
     if (handler === null) return end.close();
     this.#ends.add(end);
@@ -643,8 +607,9 @@ export class SimulatedProcess
       maxSessionTimeoutMs: tickTimeMs * 20,
       sessionServerId: Number(sid),
       maxClientCnxns: 0,
-      auth: { skipAcl: true },
-      prep: { reconfigEnabled: true },
+      containerCheckIntervalMs: 1000,
+      linearizableReads: this.hasLinearizableReads,
+      prep: { reconfigEnabled: true, extendedTypesEnabled: true },
     });
     const state = { tree: data.tree, timeouts: data.timeouts, lastZxid: data.lastZxid, log: this };
     if (role.kind === "leader") this.#host.leads(sid, Number(role.epochZxid >> 32n));

@@ -11,6 +11,7 @@ import type { QuorumPeer } from "../../../../src/core/peer/quorumPeer.ts";
 import type { QuorumConfig } from "../../../../src/core/quorum/quorumConfig.ts";
 import type { ZooKeeperServer } from "../../../../src/core/server/zooKeeperServer.ts";
 import type { FileSystem } from "../../../../src/core/storage/fileSystem.ts";
+import type { WorkloadName } from "../workloads/workloads.ts";
 
 /** What a mutant may get at beside the effects that it changes. */
 export interface MutantTools {
@@ -30,6 +31,9 @@ export interface Mutant {
   effects?(effects: PeerCalls, tools: MutantTools): Partial<PeerCalls>;
   /** Faults that bring it out; sudden deaths and all others in turns by default. */
   readonly kinds?: readonly string[];
+  /** Workloads and the setting that bring it out; the seed decides by default. */
+  readonly workloads?: readonly WorkloadName[];
+  readonly hasLinearizableReads?: boolean;
   /** It goes by another configuration. */
   config?(config: QuorumConfig): QuorumConfig;
   /** It goes by another proposed configuration than the one that it has kept, or by none. */

@@ -1,17 +1,21 @@
 import { absenceMutants } from "./absenceMutants.ts";
 import { diskMutants } from "./diskMutants.ts";
 import { electionMutants } from "./electionMutants.ts";
+import { freshnessMutants } from "./freshnessMutants.ts";
 import type { Mutants } from "./mutant.ts";
 import { reconfigurationMutants } from "./reconfigurationMutants.ts";
 import { serviceMutants } from "./serviceMutants.ts";
 import { syncMutants } from "./syncMutants.ts";
+import { workloadMutants } from "./workloadMutants.ts";
 
 /** All of them, by what is wrong with them. */
 export const mutants: Mutants = {
   ...absenceMutants,
   ...diskMutants,
   ...electionMutants,
+  ...freshnessMutants,
   ...reconfigurationMutants,
   ...serviceMutants,
   ...syncMutants,
+  ...workloadMutants,
 };

@@ -1,0 +1,32 @@
+import { OpCode } from "../../../../protocol/opcodes.ts";
+import type { ZooKeeperServer } from "../../../../src/core/server/zooKeeperServer.ts";
+import { replace, type Mutants } from "./mutant.ts";
+
+function readAtOnce({ freshReads }: ZooKeeperServer): void {
+  if (freshReads !== null) replace(freshReads, "covers", (type) => type === OpCode.sync);
+}
+
+/** Servers that answer before they know that their tree has all acknowledged writes. */
+export const freshnessMutants: Mutants = {
+  // As Apache's leader does.
+  "a leader answers a sync without asking a quorum": {
+    kinds: ["deposeLeader"],
+    hasLinearizableReads: false,
+    served: ({ role }) => {
+      if (role.kind === "leader") replace(role.proofs, "ask", () => role.proofs.proven);
+    },
+  },
+  "a leader answers a linearizable read without asking a quorum": {
+    kinds: ["deposeLeader"],
+    hasLinearizableReads: true,
+    served: (server) => {
+      if (server.role.kind === "leader") readAtOnce(server);
+    },
+  },
+  "a learner answers a linearizable read without asking its leader": {
+    hasLinearizableReads: true,
+    served: (server) => {
+      if (server.role.kind === "learner") readAtOnce(server);
+    },
+  },
+};

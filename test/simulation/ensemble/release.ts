@@ -1,0 +1,27 @@
+import type { Tree } from "../../../src/core/tree/tree.ts";
+import { dumpTree } from "../../support/treeDump.ts";
+import type { SeededRandom } from "../random.ts";
+import type { SimulatedDisk } from "../simulatedDisk.ts";
+import type { ProcessHost, ProcessOptions } from "./processHost.ts";
+import { wrongCounts } from "./quotaCheck.ts";
+import { SimulatedProcess } from "./simulatedProcess.ts";
+
+/** A version of the server, with the code that can look into its trees. */
+export interface Release {
+  readonly name: string;
+  newProcess(
+    options: ProcessOptions,
+    disk: SimulatedDisk,
+    host: ProcessHost,
+    random: SeededRandom,
+  ): SimulatedProcess;
+  dumpTree(tree: Tree): Record<string, string>;
+  wrongCounts(tree: Tree): string[];
+}
+
+export const thisCode: Release = {
+  name: "this code",
+  newProcess: (...words) => new SimulatedProcess(...words),
+  dumpTree,
+  wrongCounts,
+};

@@ -1,0 +1,42 @@
+import type { Mutant } from "./mutants/mutant.ts";
+import type { Release } from "./release.ts";
+
+export interface RunOptions {
+  readonly seed: number;
+  readonly servers?: number;
+  /** Simulated time under faults. */
+  readonly seconds?: number;
+  /** Disks that only say that they sync: acknowledged before it is durable, which a run must be able to notice. */
+  readonly lyingDisks?: boolean;
+  /** A fault in the servers themselves. */
+  readonly mutant?: Mutant | null;
+  /** How many clients there are. */
+  readonly clients?: number;
+  /** Kinds of faults; by default those that the seed keeps. */
+  readonly kinds?: readonly string[];
+  /** Some servers run this release, and servers change between it and this code. */
+  readonly lastRelease?: Release | null;
+  /** Numbers of the faults that are left out, from 0: for shrinking. */
+  readonly without?: ReadonlySet<number>;
+}
+
+/** What a run has seen; `violations` is empty where everything held. */
+export interface RunResult {
+  readonly violations: readonly string[];
+  /** Of the whole run. */
+  readonly simulatedMs: number;
+  readonly requests: number;
+  readonly acked: number;
+  readonly epochs: number;
+  readonly faults: ReadonlyMap<string, number>;
+  /** How often the cases have come that the checks are about. */
+  readonly met: ReadonlyMap<string, number>;
+  readonly expired: number;
+  /** The highest share of each bound that was seen. */
+  readonly highest: ReadonlyMap<string, number>;
+  /** How many faults there would have been. */
+  readonly faultCount: number;
+  /** Of the whole trace: equal for equal seeds. */
+  readonly digest: string;
+  readonly trace: readonly string[];
+}

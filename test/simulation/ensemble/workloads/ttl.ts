@@ -1,0 +1,56 @@
+import { ErrorCode } from "../../../../protocol/errors.ts";
+import { CreateMode } from "../../../../protocol/flags.ts";
+import { epochOf } from "../../../../protocol/longs.ts";
+import { OpCode } from "../../../../protocol/opcodes.ts";
+import { openAcl } from "../../../support/coreClient.ts";
+import {
+  ask,
+  pause,
+  type EndState,
+  type Steps,
+  type User,
+  type Workload,
+  type WorkloadHost,
+} from "./workload.ts";
+
+const parent = "/leases";
+const ttlMsMax = 3000;
+/** More than the fastest clock of a server gains. */
+const clockRateMax = 1.03;
+/** Time for a leader to notice that a znode is due. */
+const cleaningMs = 3000;
+
+/**
+ * TTL znodes. None goes before its time, and each goes after it. Only one steady wall clock can tell: so a new leader
+ * excuses an early end, and a jump of a clock excuses both.
+ */
+export function ttl(host: WorkloadHost): Workload {
+  function* lease({ name, random }: User): Steps {
+    const ttlMs = 200 + random.below(ttlMsMax - 200);
+    const sentMs = host.time.nowMs;
+    const flags = CreateMode.PERSISTENT_SEQUENTIAL_WITH_TTL;
+    const asked = { path: `${parent}/${name}-`, data: null, acl: openAcl, flags, ttl: BigInt(ttlMs) };
+    const made = yield* ask(OpCode.createTTL, asked);
+    const { path } = made.body;
+    // A new leader whose clock is behind may keep it for a minute.
+    while (host.time.nowMs < sentMs + ttlMs + cleaningMs) {
+      yield* pause();
+      const { err, zxid } = yield* ask(OpCode.exists, { path, watch: false }, ErrorCode.NONODE);
+      if (err === 0) continue;
+      if (host.hasClockJumped || epochOf(zxid) !== epochOf(made.zxid)) return;
+      const ageMs = host.time.nowMs - sentMs;
+      if (ageMs * clockRateMax < ttlMs)
+        host.violated(`${path} is gone after ${Math.round(ageMs)} ms of its TTL of ${ttlMs}`);
+      return host.met("TTLs ended");
+    }
+  }
+
+  function checkEnd({ stats, wallMs }: EndState): void {
+    if (host.hasClockJumped) return;
+    for (const [path, { mtime }] of stats)
+      if (path.startsWith(`${parent}/`) && wallMs - Number(mtime) > ttlMsMax + cleaningMs)
+        host.violated(`${path} has outlived its TTL`);
+  }
+
+  return { znodes: [{ path: parent }], join: (user) => ({ round: () => lease(user) }), checkEnd };
+}

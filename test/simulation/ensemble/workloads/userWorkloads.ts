@@ -1,0 +1,98 @@
+import { ErrorCode } from "../../../../protocol/errors.ts";
+import { CreateMode } from "../../../../protocol/flags.ts";
+import { OpCode } from "../../../../protocol/opcodes.ts";
+import { openAcl } from "../../../support/coreClient.ts";
+import type { Reply } from "../../../support/coreFrames.ts";
+import { dataOf } from "../numberData.ts";
+import {
+  ask,
+  pause,
+  Refusal,
+  type Part,
+  type Request,
+  type Steps,
+  type User,
+  type WatchEvent,
+  type Workload,
+} from "./workload.ts";
+
+/** A client that sends the requests of workloads. */
+export interface Sender extends User {
+  /** `answered` is not called if the connection is lost. */
+  send(request: Request, answered: (reply: Reply) => void): void;
+  violated(text: string): void;
+}
+
+interface Share {
+  readonly workload: Workload;
+  readonly part: Part;
+  hasZnodes: boolean;
+  /** The round under way; null between two. */
+  steps: Steps | null;
+  isWaiting: boolean;
+}
+
+/** One client's parts in the workloads of a run. It takes each through its rounds. */
+export class UserWorkloads {
+  readonly #sender: Sender;
+  readonly #shares: readonly Share[];
+
+  constructor(sender: Sender, workloads: readonly Workload[]) {
+    this.#sender = sender;
+    this.#shares = workloads.map((workload) => {
+      return { workload, part: workload.join(sender), hasZnodes: false, steps: null, isWaiting: false };
+    });
+  }
+
+  /** Goes on with one of them. Returns whether it has sent a request. */
+  ask(): boolean {
+    const share = this.#shares.at(this.#sender.random.below(this.#shares.length));
+    if (share === undefined || share.isWaiting) return false;
+    const steps = (share.steps ??= share.hasZnodes ? share.part.round() : createZnodes(share));
+    share.isWaiting = true;
+    this.#goOn(steps, null, (isOver) => {
+      share.isWaiting = false;
+      if (isOver) share.steps = null;
+    });
+    return share.isWaiting;
+  }
+
+  #goOn(steps: Steps, reply: Reply | null, stopped: (isOver: boolean) => void): void {
+    try {
+      const next = reply === null ? steps.next() : steps.next(reply);
+      if (next.done === true || next.value === null) return stopped(next.done === true);
+      this.#sender.send(next.value, (answer) => this.#goOn(steps, answer, stopped));
+      next.value.whenSent?.();
+    } catch (error) {
+      if (!(error instanceof Refusal)) throw error;
+      this.#sender.violated(`${this.#sender.name}: ${error.message}`);
+    }
+  }
+
+  /** A round that has paused goes on with a new connection, unless its session has ended. */
+  connected(isSameSession: boolean): void {
+    for (const share of this.#shares) {
+      if (share.isWaiting || !isSameSession) share.steps = null;
+      share.isWaiting = false;
+      const first = share.part.connected?.(isSameSession) ?? null;
+      if (first !== null) this.#goOn(first, null, () => undefined);
+    }
+  }
+
+  told(event: WatchEvent): void {
+    const share = this.#shares.find(({ workload }) =>
+      workload.znodes.some(({ path }) => path === event.path),
+    );
+    if (share?.part.told !== undefined) share.part.told(event);
+    else this.#sender.violated(`${this.#sender.name} is told of ${event.path}, which it did not watch`);
+  }
+}
+
+function* createZnodes(share: Share): Steps {
+  for (const { path, value = 0, acl = openAcl } of share.workload.znodes) {
+    const flags = CreateMode.PERSISTENT;
+    yield* ask(OpCode.create, { path, data: dataOf(value), acl, flags }, ErrorCode.NODEEXISTS);
+    yield* pause();
+  }
+  share.hasZnodes = true;
+}
