@@ -195,17 +195,27 @@ export class SimulatedDisk implements FileSystem {
     return after;
   }
 
-  /** One bit of what is safe in a log or snapshot is another one now. */
-  flip(random: SeededRandom): void {
-    const files = [...this.#folders.values()].flatMap(({ entries }) =>
-      [...entries].filter(([name, { length }]) => /^(log|snapshot)\./.test(name) && length > 0),
-    );
-    if (files.length === 0) return;
-    const [, inode] = files[random.below(files.length)];
-    const position = random.below(inode.length);
-    const bytes = Uint8Array.of(inode.content[position] ^ (1 << random.below(8)));
-    inode.change({ kind: "write", position, bytes });
+  /** The files of a folder by their names. The bytes are valid until the next change. */
+  contents(directory: string): Map<string, Uint8Array> {
+    const entries = this.#folders.get(directory)?.entries ?? [];
+    return new Map(Array.from(entries, ([name, { content }]) => [name, content]));
+  }
+
+  /** These bits of a file's byte are other ones now, and the file is safe. */
+  flip(path: string, position: number, mask: number): void {
+    const [folder, name] = this.#locate(path);
+    const inode = folder.entries.get(name);
+    if (inode === undefined) throw diskError("ENOENT", path);
+    inode.change({ kind: "write", position, bytes: Uint8Array.of(inode.content[position] ^ mask) });
     inode.sync();
+  }
+
+  /** The file is gone at once and for good, if it was there. */
+  erase(path: string): void {
+    const [folder, name] = this.#locate(path);
+    folder.entries.delete(name);
+    folder.synced.delete(name);
+    folder.changes = folder.changes.filter((made) => (made.kind === "rename" ? made.to : made.name) !== name);
   }
 
   async open(path: string, mode: OpenMode): Promise<FileHandle> {
@@ -218,8 +228,7 @@ export class SimulatedDisk implements FileSystem {
     if (inode === undefined) {
       if (!isNew) throw diskError("ENOENT", path);
       inode = new Inode();
-      applyToFolder(folder.entries, { kind: "set", name, inode });
-      folder.changes.push({ kind: "set", name, inode });
+      changeFolder(folder, { kind: "set", name, inode });
     } else if (mode === "w") {
       inode.change({ kind: "truncate", length: 0 });
     }
@@ -258,21 +267,21 @@ export class SimulatedDisk implements FileSystem {
   async rename(from: string, to: string): Promise<void> {
     await this.#operate({ name: "rename", path: to });
     const [folder, name] = this.#locate(from);
-    const [, target] = this.#locate(to);
+    const [targetFolder, target] = this.#locate(to);
     const inode = folder.entries.get(name);
     if (inode === undefined) throw diskError("ENOENT", from);
-    const renamed: FolderChange = { kind: "rename", from: name, to: target, inode };
-    applyToFolder(folder.entries, renamed);
-    folder.changes.push(renamed);
+    if (targetFolder === folder)
+      return changeFolder(folder, { kind: "rename", from: name, to: target, inode });
+    // Each of two folders becomes safe by itself.
+    changeFolder(targetFolder, { kind: "set", name: target, inode });
+    changeFolder(folder, { kind: "remove", name });
   }
 
   async remove(path: string): Promise<void> {
     await this.#operate({ name: "remove", path });
     const [folder, name] = this.#locate(path);
     if (!folder.entries.has(name)) throw diskError("ENOENT", path);
-    const removed: FolderChange = { kind: "remove", name };
-    applyToFolder(folder.entries, removed);
-    folder.changes.push(removed);
+    changeFolder(folder, { kind: "remove", name });
   }
 
   async syncDirectory(directory: string): Promise<void> {
@@ -391,6 +400,11 @@ class SimulatedFile implements FileHandle {
 /** An error as Node's file system throws it. */
 export function diskError(code: string, path: string): Error {
   return Object.assign(new Error(`${code}: simulated, '${path}'`), { code });
+}
+
+function changeFolder(folder: Folder, made: FolderChange): void {
+  applyToFolder(folder.entries, made);
+  folder.changes.push(made);
 }
 
 function applyToFolder(entries: Map<string, Inode>, made: FolderChange): void {

@@ -5,6 +5,7 @@ import type { CommittedProposal } from "../../../src/core/storage/committedLog.t
 import { pooledCopy } from "../pooledCopy.ts";
 import { SeededRandom } from "../random.ts";
 import { diskError, SimulatedDisk, type DiskOperation } from "../simulatedDisk.ts";
+import { BitRot } from "./bitRot.ts";
 import { BoundsCheck, boundsOf, type Bounds } from "./bounds.ts";
 import type { ClientHost } from "./clientHost.ts";
 import { ClientLedger } from "./clientLedger.ts";
@@ -76,6 +77,7 @@ export class EnsembleRun implements ProcessHost, ClientHost {
   readonly #keptKinds: readonly string[];
   readonly #tools: FaultTools;
   readonly #releases: ReleaseChanges;
+  readonly #rot: BitRot;
   readonly #met = new Map<string, number>();
   #newestEpoch = 0;
   readonly #options: Required<RunOptions>;
@@ -130,6 +132,7 @@ export class EnsembleRun implements ProcessHost, ClientHost {
     this.#keptDeaths = swarm.keepSome(deaths);
     this.#keptKinds = swarm.keepSome(this.#usualKinds);
     this.#tools = this.#lendTools();
+    this.#rot = new BitRot(this.#tools);
     this.#releases = new ReleaseChanges(this.#tools, lastRelease);
   }
 
@@ -141,6 +144,11 @@ export class EnsembleRun implements ProcessHost, ClientHost {
       clients: this.#clients,
       process: (sid) => this.process(sid),
       leaderSid: () => this.#leaderSid(),
+      disk: (sid) => this.#disks.get(sid) ?? new SimulatedDisk(),
+      configs: () =>
+        [...this.#configs.values()].flatMap(({ committed, lastSeen }) => [committed, lastSeen ?? committed]),
+      hasClockJumped: () => this.hasClockJumped,
+      violated: (text) => this.violated(text),
       isCatchingUp: () => this.#isCatchingUp(),
       kill: (sid) => this.#kill(sid),
       restart: (sid) => this.#restart(sid),
@@ -378,6 +386,9 @@ export class EnsembleRun implements ProcessHost, ClientHost {
     readError: () => this.#failDisk(["read"], "EIO"),
     folderError: () => this.#failDisk(["rename", "remove", "syncDirectory"], "EIO"),
     flippedBit: () => this.#damage(),
+    rotOne: () => this.#rot.strike(1),
+    rotTwo: () => this.#rot.strike(2),
+    rotAll: () => this.#rot.strike(this.sids.length),
     unseenFiles: () => this.#hideFiles(),
     clockJump: () => {
       const process = this.anyProcess();
@@ -488,7 +499,7 @@ export class EnsembleRun implements ProcessHost, ClientHost {
     this.#wiped = sid;
     this.#damaged.add(sid);
     this.#kill(sid);
-    this.#disks.get(sid)?.flip(this.#random);
+    this.#rot.flipAny(sid);
     this.#restart(sid);
   }
 
@@ -502,6 +513,9 @@ export class EnsembleRun implements ProcessHost, ClientHost {
       return;
     }
     const isInjected = error instanceof Error && /simulated/.test(error.message);
+    // The last release does not repair itself.
+    if (!isInjected && this.releaseOf(sid) !== thisCode && this.#rot.hasFlips(sid))
+      return this.#rot.mend(sid);
     if (!isInjected) return this.violated(`server ${sid}: ${String(error)}`);
     this.trace(sid, `ends: ${error.message}`);
     this.#later(0, () => {
@@ -743,6 +757,7 @@ export class EnsembleRun implements ProcessHost, ClientHost {
     if (known !== undefined && known !== sid)
       this.violated(`servers ${known} and ${sid} both lead epoch ${epoch}`);
     this.#leaderByEpoch.set(epoch, sid);
+    this.#rot.leads(sid, this.process(sid)?.peer?.config ?? this.#config);
     this.#newestEpoch = Math.max(this.#newestEpoch, epoch);
   }
 

@@ -22,6 +22,7 @@ import type { Role } from "../../../src/core/server/role.ts";
 import { heldRequestsMax } from "../../../src/core/server/clients/waitingRequests.ts";
 import { TreeLoader } from "../../../src/core/server/upkeep/treeLoader.ts";
 import { ZooKeeperServer } from "../../../src/core/server/zooKeeperServer.ts";
+import { admitDamage, isDamage, readRepairs } from "../../../src/core/storage/damage.ts";
 import { loadEpochs } from "../../../src/core/storage/epochFiles.ts";
 import type { TxnLog } from "../../../src/core/storage/storageInterfaces.ts";
 import { Storage } from "../../../src/core/storage/storage.ts";
@@ -35,6 +36,7 @@ import { serverOptionsOf } from "../../support/coreHarness.ts";
 import { pooledCopy } from "../pooledCopy.ts";
 import type { SeededRandom } from "../random.ts";
 import { notificationsMax } from "./bounds.ts";
+import { dataFolder as folder } from "./flippedBits.ts";
 import { KnownSessions } from "./knownSessions.ts";
 import type { ProcessHost, ProcessOptions } from "./processHost.ts";
 import type { SimulatedDisk } from "../simulatedDisk.ts";
@@ -42,7 +44,6 @@ import { withChanged, type MutantTools } from "./mutants/mutant.ts";
 import type { Endpoint, SimulatedNetwork, StreamEnd } from "./simulatedNetwork.ts";
 import type { Scheduled } from "./virtualTime.ts";
 
-const folder = "/data/version-2";
 const juteLengthMax = 1 << 21;
 const rules = { digestEnabled: true, extendedTypesEnabled: true, emulate353TTLNodes: false };
 
@@ -166,13 +167,22 @@ export class SimulatedProcess
       },
     );
     this.#storage = storage;
-    const { lastZxid, snapshotZxid } = await storage.recover(loader, loader);
-    for (const message of held) this.#report(message);
+    const recovered = await storage.recover(loader, loader).catch((error: unknown) => {
+      if (isDamage(error)) return error;
+      throw error;
+    });
+    const isDamaged = isDamage(recovered);
+    const { lastZxid, snapshotZxid } = isDamaged ? { lastZxid: -1n, snapshotZxid: -1n } : recovered;
+    if (!isDamaged) for (const message of held) this.#report(message);
     held = null;
     if (snapshotZxid === null) await storage.takeSnapshot(tree.snapshot(lastZxid, timeouts));
-    const epochs = await loadEpochs(fileSystem, folder, lastZxid);
-    if (!this.isAlive) return;
+    const epochs = await (isDamaged
+      ? admitDamage(fileSystem, folder, recovered)
+      : loadEpochs(fileSystem, folder, lastZxid));
     const data = new PeerData(tree, timeouts, committedLog, loader, epochs, lastZxid);
+    data.repairsMs = await readRepairs(fileSystem, folder);
+    if (isDamaged) data.lose(recovered);
+    if (!this.isAlive) return;
     this.#data = data;
     const { sid, configs, tickTimeMs, hasObserverMasters, bounds } = this.#options;
     const disk = new PeerDisk(

@@ -4,6 +4,7 @@ import { electionMutants } from "./electionMutants.ts";
 import { freshnessMutants } from "./freshnessMutants.ts";
 import type { Mutants } from "./mutant.ts";
 import { reconfigurationMutants } from "./reconfigurationMutants.ts";
+import { repairMutants } from "./repairMutants.ts";
 import { serviceMutants } from "./serviceMutants.ts";
 import { syncMutants } from "./syncMutants.ts";
 import { workloadMutants } from "./workloadMutants.ts";
@@ -15,6 +16,7 @@ export const mutants: Mutants = {
   ...electionMutants,
   ...freshnessMutants,
   ...reconfigurationMutants,
+  ...repairMutants,
   ...serviceMutants,
   ...syncMutants,
   ...workloadMutants,
