@@ -1,5 +1,6 @@
 import { expect } from "chai";
 import { EnsembleRun } from "./ensemble/ensembleRun.ts";
+import { workloads, type WorkloadName } from "./ensemble/workloads/workloads.ts";
 
 // SEEDS: how many. .ci/run has more of them, and npm run simulate longer ones.
 const seeds = Number(process.env["SEEDS"] ?? 2);
@@ -15,20 +16,46 @@ describe("an ensemble under faults", function () {
     });
   }
 
-  it("keeps what a learner was logging when its leader went: seed 500000257", async () => {
-    expect((await new EnsembleRun({ seed: 500_000_257 }).run()).violations).to.deep.equal([]);
+  it("passes the check of each workload, and meets its case", async () => {
+    const all = Object.keys(workloads) as WorkloadName[];
+    const { violations, met } = await new EnsembleRun({
+      seed: 3,
+      seconds: 10,
+      kinds: ["killOne"],
+      workloads: all,
+    }).run();
+    expect(violations).to.deep.equal([]);
+    expect([...met.keys()]).to.include.members([
+      "sets by version",
+      "sequence numbers",
+      "events of children",
+      "locks taken",
+      "transfers",
+      "TTLs ended",
+      "containers emptied",
+      "events of persistent watches",
+      "writes with a login",
+      "writes refused without a login",
+    ]);
   });
 
-  it("keeps what it has from a leader's snapshot alone where the next leader would cut it off: seed 970001014", async () => {
-    expect((await new EnsembleRun({ seed: 970_001_014, seconds: 15 }).run()).violations).to.deep.equal([]);
+  it("gets no old answer from a leader that does not know its successor", async () => {
+    const { violations, met } = await new EnsembleRun({
+      seed: 3,
+      seconds: 15,
+      kinds: ["deposeLeader"],
+    }).run();
+    expect(violations).to.deep.equal([]);
+    expect([...met.keys()]).to.include("questions to a deposed leader");
   });
 
-  it("does not start over a hole that a damaged snapshot has left: seed 700003059", async () => {
-    expect((await new EnsembleRun({ seed: 700_003_059, seconds: 7 }).run()).violations).to.deep.equal([]);
-  });
-
-  it("takes nothing late from an observer whose client has moved to its master: seed 1000001692", async () => {
-    expect((await new EnsembleRun({ seed: 1_000_001_692, seconds: 15 }).run()).violations).to.deep.equal([]);
+  it("repairs one damaged server, and lets all wait if all are damaged", async () => {
+    const cases = { rotOne: "repairs", rotAll: "damaged servers that wait for a quorum" };
+    for (const [kind, expected] of Object.entries(cases)) {
+      const { violations, met } = await new EnsembleRun({ seed: 3, seconds: 8, kinds: [kind] }).run();
+      expect(violations).to.deep.equal([]);
+      expect([...met.keys()]).to.include(expected);
+    }
   });
 
   it("does the same again from the same seed", async () => {

@@ -1,4 +1,5 @@
 import { expect } from "chai";
+import { datasync } from "../../src/core/storage/awaitDatasync.ts";
 import type { FileHandle } from "../../src/core/storage/fileSystem.ts";
 import { SeededRandom } from "./random.ts";
 import { SimulatedDisk } from "./simulatedDisk.ts";
@@ -25,5 +26,21 @@ describe("the simulated disk", () => {
       found.add(bytes.toString("latin1", 0, length));
     }
     expect([...found].toSorted()).to.deep.equal(["", "first", "firstsecond"]);
+  });
+
+  it("keeps a file of a crashed disk as it was, whatever becomes of the file on the other disk", async () => {
+    const disk = new SimulatedDisk();
+    await disk.makeDirectory("/data");
+    const file = await disk.open("/data/log", "w");
+    await write(file, "first", 0);
+    await datasync(file);
+    await disk.syncDirectory("/data");
+    const [one, other] = [disk.crash(new SeededRandom(1)), disk.crash(new SeededRandom(2))];
+    await write(await one.open("/data/log", "r+"), "b", 0);
+    await write(file, "w", 0);
+    const texts = [disk, one, other].map((each) =>
+      String.fromCharCode(...(each.contents("/data").get("log") ?? [])),
+    );
+    expect(texts).to.deep.equal(["wirst", "birst", "first"]);
   });
 });

@@ -96,6 +96,7 @@ export class EnsembleRun implements ProcessHost, ClientHost {
   readonly #digest = createHash("sha1");
 
   constructor(options: RunOptions) {
+    const swarm = new Swarm(options.seed);
     this.#options = {
       servers: 3,
       seconds: 30,
@@ -104,6 +105,7 @@ export class EnsembleRun implements ProcessHost, ClientHost {
       clients: 4,
       without: new Set(),
       kinds: [],
+      workloads: options.mutant?.workloads ?? swarm.workloads,
       lastRelease: null,
       ...options,
     };
@@ -124,10 +126,9 @@ export class EnsembleRun implements ProcessHost, ClientHost {
       ...this.sids.map((sid) => [`server.${sid}`, `10.0.0.${sid}:2888:3888`] as const),
       ...(isHierarchical ? hierarchy : []),
     ]);
-    const swarm = new Swarm(options.seed);
     const { mutant, lastRelease } = this.#options;
     this.operations = swarm.operations;
-    this.workloads = (mutant?.workloads ?? swarm.workloads).map((name) => workloads[name](this));
+    this.workloads = this.#options.workloads.map((name) => workloads[name](this));
     this.#hasLinearizableReads = mutant?.hasLinearizableReads ?? swarm.hasLinearizableReads;
     this.#keptDeaths = swarm.keepSome(deaths);
     this.#keptKinds = swarm.keepSome(this.#usualKinds);
@@ -181,7 +182,7 @@ export class EnsembleRun implements ProcessHost, ClientHost {
     await this.time.runUntil(this.time.nowMs + 2000);
     while (this.time.nowMs < endMs && this.violations.length === 0) {
       this.#fault();
-      await this.time.runUntil(this.time.nowMs + 300 + this.#random.below(4000));
+      await this.time.runUntil(this.time.nowMs + 300 + this.#random.below(3700));
     }
     await this.#heal();
     if (this.violations.length === 0) checkAgreement(this);

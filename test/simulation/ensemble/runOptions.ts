@@ -1,5 +1,6 @@
 import type { Mutant } from "./mutants/mutant.ts";
 import type { Release } from "./release.ts";
+import type { WorkloadName } from "./workloads/workloads.ts";
 
 export interface RunOptions {
   readonly seed: number;
@@ -14,6 +15,8 @@ export interface RunOptions {
   readonly clients?: number;
   /** Kinds of faults; by default those that the seed keeps. */
   readonly kinds?: readonly string[];
+  /** By default those that the mutant needs, or that the seed keeps. */
+  readonly workloads?: readonly WorkloadName[];
   /** Some servers run this release, and servers change between it and this code. */
   readonly lastRelease?: Release | null;
   /** Numbers of the faults that are left out, from 0: for shrinking. */
