@@ -1,5 +1,5 @@
 import type { ClientLedger } from "./clientLedger.ts";
-import type { SimulatedClient } from "./simulatedClient.ts";
+import type { OtherClient } from "./clientWork.ts";
 import type { SimulatedProcess } from "./simulatedProcess.ts";
 import type { Operation } from "./swarm.ts";
 import type { Workload, WorkloadHost } from "./workloads/workload.ts";
@@ -10,7 +10,7 @@ export interface ClientHost extends WorkloadHost {
   anyProcess(): SimulatedProcess | null;
   readonly ledger: ClientLedger;
   /** All of them, itself included. */
-  readonly clients: readonly SimulatedClient[];
+  readonly clients: readonly OtherClient[];
   readonly operations: readonly Operation[];
   readonly workloads: readonly Workload[];
   /** Whether this server believes that it leads, though a later epoch has a leader. */

@@ -1,6 +1,13 @@
 import { OpCode } from "../../../protocol/opcodes.ts";
 import type { Reply } from "../../support/coreFrames.ts";
-import type { SimulatedClient } from "./simulatedClient.ts";
+
+/** What clients know of each other. */
+export interface OtherClient {
+  readonly name: string;
+  readonly register: string;
+  /** The register's value that was acknowledged last. */
+  readonly acked: number;
+}
 
 /** A request under way. */
 export interface Work {
@@ -26,7 +33,7 @@ export interface Work {
   /** Whether no deposed leader of the last release was about when it was asked for. */
   readonly isCertain: boolean;
   readonly isBehindSync: boolean;
-  readonly other: SimulatedClient | null;
+  readonly other: OtherClient | null;
   /** Takes the answer to the request of a workload. */
   readonly answered: ((reply: Reply) => void) | null;
 }

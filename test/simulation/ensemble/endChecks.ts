@@ -2,11 +2,13 @@ import { StatPersisted } from "../../../protocol/records/snapshot.ts";
 import type { ClientHost } from "./clientHost.ts";
 import type { Release } from "./release.ts";
 import { sharedPath } from "./sharedWatch.ts";
+import type { SimulatedClient } from "./simulatedClient.ts";
 import type { SimulatedProcess } from "./simulatedProcess.ts";
 
 /** A run whose faults are over. */
-export interface EndedRun extends Pick<ClientHost, "clients" | "ledger" | "workloads" | "violated"> {
+export interface EndedRun extends Pick<ClientHost, "ledger" | "workloads" | "violated"> {
   readonly sids: readonly bigint[];
+  readonly clients: readonly SimulatedClient[];
   readonly violations: readonly string[];
   process(sid: bigint): SimulatedProcess | null;
   releaseOf(sid: bigint): Release;

@@ -1,17 +1,25 @@
 import type { ClientConnection } from "../../../src/core/server/clients/clientConnection.ts";
 import type { CommittedProposal } from "../../../src/core/storage/committedLog.ts";
+import type { LearnerPort } from "../../../src/core/zab/learner/learner.ts";
 import type { Bounds, BoundsCheck } from "./bounds.ts";
 import type { Mutant } from "./mutants/mutant.ts";
-import type { SimulatedNetwork } from "./simulatedNetwork.ts";
-import type { SimulatedProcess } from "./simulatedProcess.ts";
+import type { Endpoint, SimulatedNetwork, StreamEnd } from "./simulatedNetwork.ts";
 import type { StoredConfigs } from "./storedConfigs.ts";
+
+/** All that one process can do with another, which may run another release. */
+export interface OtherProcess extends Endpoint {
+  readonly listening: LearnerPort | null;
+  accept(end: StreamEnd): void;
+  /** A notification of an election. */
+  hear(sid: bigint, bytes: Uint8Array): void;
+}
 
 /** What a process tells the simulation around it. */
 export interface ProcessHost {
   readonly boundsCheck: BoundsCheck;
   readonly network: SimulatedNetwork;
   /** The process that runs as server `sid` now; null while it is down. */
-  process(sid: bigint): SimulatedProcess | null;
+  process(sid: bigint): OtherProcess | null;
   /** A transaction has taken effect, or is taken for the ensemble's. */
   applied(sid: bigint, proposal: CommittedProposal): void;
   leads(sid: bigint, epoch: number): void;

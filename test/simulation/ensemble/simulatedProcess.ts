@@ -38,7 +38,7 @@ import type { SeededRandom } from "../random.ts";
 import { notificationsMax } from "./bounds.ts";
 import { dataFolder as folder } from "./flippedBits.ts";
 import { KnownSessions } from "./knownSessions.ts";
-import type { ProcessHost, ProcessOptions } from "./processHost.ts";
+import type { OtherProcess, ProcessHost, ProcessOptions } from "./processHost.ts";
 import type { SimulatedDisk } from "../simulatedDisk.ts";
 import { withChanged, type MutantTools } from "./mutants/mutant.ts";
 import type { Endpoint, SimulatedNetwork, StreamEnd } from "./simulatedNetwork.ts";
@@ -415,7 +415,7 @@ export class SimulatedProcess
 
   notify(sid: bigint, notification: Notification): void {
     const bytes = Notification.encode(notification);
-    const target = (): SimulatedProcess | null => this.#host.process(sid);
+    const target = (): OtherProcess | null => this.#host.process(sid);
     this.#host.network.datagram(this, target, sid, () => target()?.hear(this.sid, bytes));
     this.#see("notifications under way", this.#host.network.underWay(this.sid, sid), notificationsMax);
   }
