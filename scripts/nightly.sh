@@ -3,7 +3,7 @@
 # ours and Apache's server in turns, folders of older versions of Apache's, many seeds of the simulated disk, every
 # client suite against both servers, every package manager, every mutant, and the differential fuzzer for DIFF_MINUTES
 # (60) on each of DIFF_SEEDS (three known ones and a fresh one). Arguments choose parts: fuzz kill folders older disk
-# suites simulate ensemble three mutants difference packages. SHARE (100) is the percentage of the loops' seconds,
+# suites simulate matrix ensemble three mutants difference packages. SHARE (100) is the percentage of the loops' seconds,
 # frames and seeds that are run: whole it takes a night, with SHARE=25 and DIFF_MINUTES=5 some two hours. What no clock
 # of a server or a client decides (fuzzers, simulator, mutants) runs in a second lane beside the rest, at a lower
 # priority. Ends with "N passed, N failed" over all parts.
@@ -39,6 +39,7 @@ beside() {
   wanted simulate && part npm run --silent simulate -- --count "$(share 2000)"
   # One in eight of these decides by groups and weights.
   wanted simulate && part npm run --silent simulate -- --servers 5 --count "$(share 800)"
+  wanted simulate && part npm run --silent simulate -- --mixed --count "$(share 600)"
   wanted simulate && part npm run --silent simulate:mutants -- --seeds 200
   wanted mutants && part npm run --silent compat:mutants
   if wanted difference; then
@@ -54,6 +55,11 @@ beside() {
 ) &
 lane=$!
 
+wanted matrix && .ci/tools nft=nftables
+for words in "" --planted "--servers mixed" "--servers zabra --size 5"; do
+  read -ra options <<<"$words"
+  wanted matrix && part npm run --silent compat:matrix -- "${options[@]}"
+done
 wanted packages && part npm run --silent compat:managers
 wanted kill && part npm run --silent loop:kill -- --seconds "$(share 600)"
 wanted folders && part npm run --silent loop:folders -- --seconds "$(share 600)"
