@@ -175,9 +175,9 @@ export class ZabraError extends Error {
   }
 }
 
-/** Makes a text of its two parts. */
+/** Makes a text of its two parts. An abbreviation, such as TLS, begins no sentence of its own. */
 function joined(reason: string, advice: string): string {
-  return advice === "" ? reason : `${reason}${/^[A-Z]/.test(advice) ? "." : ";"} ${advice}`;
+  return advice === "" ? reason : `${reason}${/^[A-Z](?![A-Z])/.test(advice) ? "." : ";"} ${advice}`;
 }
 
 /** Returns the status of an answer over HTTP. */
