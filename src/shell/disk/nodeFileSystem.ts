@@ -4,7 +4,7 @@ import { basename, dirname, resolve } from "node:path";
 import { promisify } from "node:util";
 import { logZxid } from "../../core/storage/fileNames.ts";
 import { hasCode, type FileHandle, type FileSystem } from "../../core/storage/fileSystem.ts";
-import { asError } from "../../core/thrown.ts";
+import { asError, errorText } from "../../core/thrown.ts";
 import { fileCalls } from "./windowsFileCalls.ts";
 import { syncFolder, type Warn } from "../../node/folderSync.ts";
 import { listFolder } from "./listFolder.ts";
@@ -29,7 +29,7 @@ export const nodeFileSystem: FileSystem = fileSystemOf(() => false);
 
 /**
  * Returns the real disk for a process that may wait for a quick sync of a log itself, whenever `mayWait`
- * returns true. Calls `warn` for folders that cannot be synced.
+ * returns true. Calls `warn` for folders that cannot be synced, and files that cannot be opened yet.
  */
 export function waitingFileSystem(mayWait: () => boolean, warn: Warn): FileSystem {
   return fileSystemOf(mayWait, warn);
@@ -39,7 +39,11 @@ function fileSystemOf(mayWait: () => boolean, warn?: Warn): FileSystem {
   return {
     open: async (path, mode) => {
       const isLog = logZxid(basename(path)) !== null;
-      return new NodeFile(await open(path, mode), isLog ? mayWait : never);
+      const waits = (error: unknown): void =>
+        warn?.(
+          `${errorText(error)}: the disk's work waits for a minute at most; raise the limit of open files (ulimit -n)`,
+        );
+      return new NodeFile(await open(path, mode, waits), isLog ? mayWait : never);
     },
     list: (directory) => listFolder(directory),
     makeDirectory: (directory) => makeFolder(resolve(directory), warn),

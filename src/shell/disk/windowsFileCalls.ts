@@ -6,12 +6,14 @@ import { hasCode, type OpenMode } from "../../core/storage/fileSystem.ts";
 
 /** Node calls that behave differently on some systems. */
 export interface FileCalls {
-  open(path: string, mode: OpenMode): Promise<number>;
+  /** `waits` is called once if the call has to wait, because too many files are open. */
+  open(path: string, mode: OpenMode, waits?: (error: unknown) => void): Promise<number>;
   rename(from: string, to: string): Promise<void>;
   unlink(path: string): Promise<void>;
 }
 
-const nodeCalls: FileCalls = { open: promisify(open), rename, unlink };
+const openFile = promisify(open);
+const nodeCalls: FileCalls = { open: (path, mode) => openFile(path, mode), rename, unlink };
 
 /** Error codes while the process, or the whole system, has too many files open. */
 const tooManyCodes = ["EMFILE", "ENFILE"];
@@ -28,7 +30,7 @@ export function fileCalls(platform: string = process.platform, calls: FileCalls 
   const { open: openOnce, ...others } = platform === "win32" ? windowsCalls(calls) : calls;
   return {
     ...others,
-    open: (path, mode) => patiently(() => openOnce(path, mode), tooManyCodes, tooManyTriesMax),
+    open: (path, mode, waits) => patiently(() => openOnce(path, mode), tooManyCodes, tooManyTriesMax, waits),
   };
 }
 
@@ -54,12 +56,14 @@ async function patiently<T>(
   call: () => Promise<T>,
   codes: readonly string[] = busyCodes,
   tries = triesMax,
+  waits?: (error: unknown) => void,
 ): Promise<T> {
   for (let tried = 1; ; tried++) {
     try {
       return await call();
     } catch (error) {
       if (!codes.some((code) => hasCode(error, code)) || tried === tries) throw error;
+      if (tried === 1) waits?.(error);
     }
     await delay(retryMs);
   }

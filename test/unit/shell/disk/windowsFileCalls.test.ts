@@ -45,7 +45,9 @@ describe("fileCalls", () => {
   it("waits for a free descriptor while too many files are open", async () => {
     for (const platform of ["linux", "win32"]) {
       const { calls, asked } = recorded(["EMFILE", "ENFILE"]);
-      expect(await fileCalls(platform, calls).open("a", "wx")).to.equal(3);
+      const told: unknown[] = [];
+      expect(await fileCalls(platform, calls).open("a", "wx", (error) => told.push(error))).to.equal(3);
+      expect(told).to.have.length(1);
       expect(asked).to.deep.equal(["open a wx", "open a wx", "open a wx"]);
     }
   });
