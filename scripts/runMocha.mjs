@@ -1,5 +1,5 @@
-// `npm test`: every test under test/, or the files, folders and flags given. Workers (mochaWorker.mjs), as many as there
-// are processors, take one file after the other. A failure is printed when it happens.
+// `npm test`: every test under test/, or the files, folders and flags given. Workers (mochaWorker.mjs), one more than there
+// are processors because tests also wait, take one file after the other. A failure is printed when it happens.
 import { fork } from "node:child_process";
 import { once } from "node:events";
 import { statSync } from "node:fs";
@@ -15,7 +15,7 @@ const isFolder = (word) => statSync(resolve(word), { throwIfNoEntry: false })?.i
 const given = process.argv.slice(2).map((word) => (isFolder(word) ? join(word, "**", "*.test.ts") : word));
 // Flags alone, such as --grep, still mean all tests.
 if (!given.some((word) => word.endsWith(".ts"))) given.push("test/**/*.test.ts");
-const { _: spec, ignore = [], extension, jobs = availableParallelism() } = loadOptions(given);
+const { _: spec, ignore = [], extension, jobs = availableParallelism() + 1 } = loadOptions(given);
 const files = collectFiles({ spec, ignore, extension, file: [] }).files.sort();
 
 const DOTS_PER_LINE = 80;

@@ -8,6 +8,7 @@ import { loadConfig } from "../../src/shell/config/loadConfig.ts";
 import { connectClient } from "../client/nodeClient.ts";
 import { freePorts } from "../support/freePorts.ts";
 import { configOf } from "../support/reconfigure.ts";
+import { sliceOf } from "../support/slice.ts";
 import { serving, TestMember, tickKeys } from "./testEnsemble.ts";
 
 type Role = "participant" | "observer";
@@ -143,11 +144,11 @@ describe("an ensemble that was stopped in the middle of a reconfiguration", func
     await finished([...old, ...joining], next);
   });
 
-  for (const [who, moving] of [
+  for (const [who, moving] of sliceOf([
     ["the server with the smaller id, which the other one calls back,", [0]],
     ["the server with the larger id", [1]],
     ["both servers", [0, 1]],
-  ] as const)
+  ] as const))
     for (const behind of [0, 1])
       it(`ends it where ${who} moved, and server ${behind} does not know yet that this is in force`, async () => {
         const roles: Roles = { 0: "participant", 1: "participant" };

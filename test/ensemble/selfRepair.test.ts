@@ -55,8 +55,9 @@ describe("a member whose data is damaged", function () {
   let ensemble: TestEnsemble;
 
   /** All members have /a, /b and /c. */
-  async function made(...given: Parameters<typeof TestEnsemble.make>): Promise<readonly TestMember[]> {
-    ensemble = await TestEnsemble.make(...given);
+  async function made(size: number, observers: number[] = [], keys = {}): Promise<readonly TestMember[]> {
+    // The tests read and compare whole logs.
+    ensemble = await TestEnsemble.make(size, observers, { preAllocSize: 16, ...keys });
     await ensemble.start();
     await write(ensemble.member(1), "a", "b", "c");
     for (const member of ensemble.members) await synced(member);

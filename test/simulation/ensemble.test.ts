@@ -3,7 +3,7 @@ import { EnsembleRun } from "./ensemble/ensembleRun.ts";
 import { workloads, type WorkloadName } from "./ensemble/workloads/workloads.ts";
 
 // SEEDS: how many. .ci/run has more of them, and npm run simulate longer ones.
-const seeds = Number(process.env["SEEDS"] ?? 2);
+const seeds = Number(process.env["SEEDS"] ?? 1);
 
 describe("an ensemble under faults", function () {
   this.timeout(240_000);

@@ -1,5 +1,5 @@
 import { expect } from "chai";
-import { slice } from "../support/slice.ts";
+import { slice, sliceOf } from "../support/slice.ts";
 import { FaultyLife, Promises } from "./faultyLife.ts";
 import { SeededRandom } from "./random.ts";
 import { diskError, SimulatedDisk, type DiskOperation } from "./simulatedDisk.ts";
@@ -89,7 +89,7 @@ describe("a member whose disk fails", function () {
         await strike(new SimulatedDisk(), new Promises(), place, codes[i % codes.length], 1, isLasting);
   });
 
-  for (const place of places)
+  for (const place of sliceOf(places))
     it(`goes on or ends, and the next start finds everything: ${place}`, async () => {
       const count = counts.get(place) ?? 0;
       const strikes = slice(count);

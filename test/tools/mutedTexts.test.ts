@@ -11,6 +11,7 @@ import { startServer } from "../../src/index.ts";
 import { loadFolder } from "../../src/tools/transfer/loadFolder.ts";
 import { withProgress } from "../../src/tools/transfer/progressLine.ts";
 import { goldenDiskPath, withCopy } from "../support/goldenDisk.ts";
+import { sliceOf } from "../support/slice.ts";
 
 const root = fileURLToPath(new URL("../..", import.meta.url));
 const folder = join(root, "node_modules", ".cache", "zabra", `muted-${process.pid}`);
@@ -105,7 +106,7 @@ describe("without its texts, the program does the same", function () {
       (data) => writeFileSync(join(data, "acceptedEpoch"), "1"),
     ],
   ];
-  for (const [name, set, damage] of damages)
+  for (const [name, set, damage] of sliceOf(damages))
     it(`when it repairs ${name}`, async () => {
       const { lengths } = await compare((program) =>
         withCopy(set, async (copy) => {
@@ -166,7 +167,7 @@ describe("without its texts, the program does the same", function () {
     [21, "a damaged log", "", "damaged_bad_crc_mid/data"],
     [21, "a missing snapshot", "", "snapbad_no_snapshot/data"],
   ];
-  for (const [exitCode, name, lines, set = "snap_checked/data"] of ends)
+  for (const [exitCode, name, lines, set = "snap_checked/data"] of sliceOf(ends))
     it(`when a start ends for ${name}`, async () => {
       const code = await compare((program) =>
         withCopy(set, async (copy) => {

@@ -14,6 +14,7 @@ import type { Tree } from "../../../../src/core/tree/tree.ts";
 import { fileSystem as realDisk } from "../../../../src/shell/disk/durableDisk.ts";
 import { gzipDeflater, gzipInflater } from "../../../../src/shell/disk/gzip.ts";
 import { makeBody, ModelSource, StorageModel } from "../../../simulation/storageModel.ts";
+import { sliceOf } from "../../../support/slice.ts";
 
 const nothing = (): void => undefined;
 const leaderZxid = 12n;
@@ -105,11 +106,11 @@ describe("the repair of damaged files", () => {
     }
   }
 
-  for (const [name, snapshots] of [
+  for (const [name, snapshots] of sliceOf([
+    ["snapshot.c", [leaderZxid]],
     ["log.7", []],
     ["log.4", [2n]],
-    ["snapshot.c", [leaderZxid]],
-  ] as const)
+  ] as const))
     it(`leaves the damage in ${name} or the leader's state, and every old file, wherever it is killed`, async () => {
       const found = new Set<bigint | "damaged">();
       for (let step = 1, isDone = false; !isDone; step++) {
