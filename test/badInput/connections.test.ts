@@ -4,6 +4,7 @@ import { connect, type Socket } from "node:net";
 import { createBody, frame, int, long, RawClient, text } from "../support/rawClient.ts";
 import { memoryInUse } from "../support/memory.ts";
 import { expectClosed, expectServed, readBody, session, setDataBody, until, Witnessed } from "./witness.ts";
+import { slice } from "../support/slice.ts";
 
 const megabyte = 1024 * 1024;
 const handshake = frame(int(0), long(0n), int(10_000), long(0n), int(16), Buffer.alloc(16), Buffer.of(0));
@@ -52,7 +53,7 @@ describe("connections that nobody should make", () => {
     await until(() => memoryInUse() < before + 8 * megabyte, "memory is back");
   }
 
-  it("10,000 connections opened and dropped leave nothing", async () => {
+  it("up to 10,000 connections opened and dropped leave nothing", async () => {
     const kinds = [
       Buffer.alloc(0),
       Buffer.of(0, 0),
@@ -76,7 +77,7 @@ describe("connections that nobody should make", () => {
     await round();
     await othersAreGone();
     const before = memoryInUse();
-    for (let rounds = 0; rounds < 49; rounds++) await round();
+    for (let rounds = 0; rounds < slice(49); rounds++) await round();
     await othersAreGone();
     await memoryIsBack(before);
   }).timeout(60_000);

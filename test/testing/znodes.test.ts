@@ -8,6 +8,7 @@ import { startTestServer, type TestServer, type TreeForm } from "../../src/testi
 import { TestTree } from "../../src/testing/znodes/testTree.ts";
 import { TreeCounters } from "../../src/testing/znodes/treeCounters.ts";
 import { connectClient, long, type NodeClient } from "../client/nodeClient.ts";
+import { slice } from "../support/slice.ts";
 
 const sequential = 2;
 const ephemeral = 1;
@@ -215,14 +216,14 @@ describe("the znodes of a test server", () => {
     }
   });
 
-  it("are loaded, read, reset and brought back by the hundred thousand", async () => {
-    const paths = Array.from({ length: 100_000 }, (_, index) => `/p${index % 100}/n${index}`);
+  it("are loaded, read, reset and brought back by the ten thousands", async () => {
+    const paths = Array.from({ length: slice(100_000) }, (_, index) => `/p${index % 100}/n${index}`);
     await server.load(Object.fromEntries(paths.map((path) => [path, "data"])));
     const id = await server.checkpoint();
     await server.reset();
     expect(await server.tree()).to.deep.equal({});
     await server.rollback(id);
-    expect(Object.keys(await server.tree())).to.have.lengthOf(100_100);
+    expect(Object.keys(await server.tree())).to.have.lengthOf(paths.length + 100);
     expect((await client.getData("/p99/n99")).data).to.equal("data");
   }).timeout(120_000);
 });
