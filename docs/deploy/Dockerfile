@@ -3,8 +3,11 @@
 
 FROM node:24-slim AS build
 WORKDIR /zabra
+# The tools first, so that a change of the source does not fetch them again.
+COPY package.json package-lock.json ./
+RUN npm ci --ignore-scripts
 COPY . .
-RUN npm ci
+RUN npm run build
 
 # The same Node as above, because the program is compiled for it.
 FROM node:24-slim
@@ -23,10 +26,15 @@ RUN userdel --remove node \
  && groupadd --gid 1000 zookeeper \
  && useradd --uid 1000 --gid zookeeper --no-create-home --home-dir / zookeeper \
  && install --directory --owner=zookeeper --group=zookeeper /conf /data /datalog /logs
-COPY --from=build /zabra/dist/bin /zabra/bin
-COPY --from=build /zabra/dist/licences.txt /zabra/LICENSE /zabra/
+# The folder of the official image, for scripts with full paths. There is one, as /apache-zookeeper-*-bin must be one word.
+ARG APACHE_VERSION=3.9.6
+RUN mkdir -p /zabra/bin \
+ && ln -s zabra.js /zabra/bin/zabra \
+ && ln -s zabra "/apache-zookeeper-$APACHE_VERSION-bin"
+COPY --chown=zookeeper:zookeeper docs/deploy/logback.xml /conf/
 COPY docs/deploy/docker-entrypoint.sh /
-RUN ln -s zabra.js /zabra/bin/zabra
+COPY --from=build /zabra/dist/licences.txt /zabra/LICENSE /zabra/
+COPY --from=build /zabra/dist/bin /zabra/bin
 
 # Scripts call bin/zkServer.sh from here.
 WORKDIR /zabra

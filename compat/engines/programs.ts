@@ -1,0 +1,59 @@
+import { spawn, spawnSync, type SpawnOptions } from "node:child_process";
+import { once } from "node:events";
+import { mkdirSync } from "node:fs";
+import { homedir } from "node:os";
+import { join } from "node:path";
+import { setTimeout as delay } from "node:timers/promises";
+
+/* Running the programs of an engine, and where their results are kept. */
+
+/** Returns the folder for what takes long to make. Deleting it is safe while no check runs. */
+export function cacheFolder(): string {
+  const folder = join(process.env["XDG_CACHE_HOME"] ?? join(homedir(), ".cache"), "zabra", "engines");
+  mkdirSync(folder, { recursive: true });
+  return folder;
+}
+
+/** Runs a command to its end and returns its standard output. Throws with all it has said if it fails. */
+export async function run(words: readonly string[], options: SpawnOptions = {}): Promise<string> {
+  const child = spawn(words[0], words.slice(1), { ...options, stdio: ["ignore", "pipe", "pipe"] });
+  let output = "";
+  let all = "";
+  child.stdout.setEncoding("utf8").on("data", (text: string) => {
+    output += text;
+    all += text;
+  });
+  child.stderr.setEncoding("utf8").on("data", (text: string) => (all += text));
+  await once(child, "close");
+  if (child.exitCode === 0) return output;
+  throw new Error(
+    `${words.join(" ")} ended with ${child.exitCode ?? child.signalCode}:\n${all.slice(-4000)}`,
+  );
+}
+
+/** Tries until it does not throw, and throws its last error when the time is over. */
+export async function eventually<T>(attempt: () => Promise<T>, patienceMs = 120_000): Promise<T> {
+  const untilMs = Date.now() + patienceMs;
+  for (;;) {
+    try {
+      return await attempt();
+    } catch (error) {
+      if (Date.now() > untilMs) throw error;
+      await delay(200);
+    }
+  }
+}
+
+/** Returns why a check that needs root and these commands cannot run here, or null. */
+export function whyNotWith(...commands: readonly string[]): string | null {
+  const missing = commands.find((name) => spawnSync("sh", ["-c", 'command -v "$0"', name]).status !== 0);
+  if (missing !== undefined) return `no ${missing} on this machine`;
+  return process.getuid?.() === 0 ? null : "it needs root";
+}
+
+/** Ends the process as a skipped check, if there is a reason. */
+export function skipFor(reason: string | null): void {
+  if (reason === null) return;
+  process.stdout.write(`skipped: ${reason}\n0 passed, 0 failed\n`);
+  process.exit(0);
+}
