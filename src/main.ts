@@ -16,6 +16,8 @@ async function main(): Promise<number> {
       const { checkConfig, printConfig } = command.options;
       if (checkConfig !== true && printConfig !== true) nameServerProcess();
       const { serve } = await import("./shell/cli/serve.ts");
+      if (process.env["ZABRA_MEMBER_ADDRESS"])
+        return serve(command, () => import("./shell/scaling/runScaled.ts"));
       return serve(command, () => import("./shell/server/server.ts"));
     }
     case "ensemble": {

@@ -1,6 +1,8 @@
 # Three servers on one machine, for trying out. In a checkout:
 #   docker build -f docs/deploy/Dockerfile -t zabra . && docker compose -f docs/deploy/compose.yaml up
 # Clients connect to localhost:2181,localhost:2182,localhost:2183.
+# For one to five servers, while they run: docs/deploy/compose-scale.sh 5
+# With more than three, give `--profile more` to `up` and `down`.
 
 name: zookeeper
 
@@ -8,6 +10,7 @@ x-server: &server
   image: zabra
   pull_policy: never
   restart: unless-stopped
+  stop_grace_period: 60s
   healthcheck:
     test: ["CMD", "zabra", "healthcheck", "/conf/zoo.cfg"]
     interval: 10s
@@ -15,6 +18,9 @@ x-server: &server
     start_period: 30s
 
 x-variables: &variables
+  ZABRA_REPLICAS_FILE: /size/replicas
+  ZABRA_MEMBER_ADDRESS: zoo{id}:2888:3888;2181
+  # The first members. Leave it as it is.
   ZOO_SERVERS: server.1=zoo1:2888:3888;2181 server.2=zoo2:2888:3888;2181 server.3=zoo3:2888:3888;2181
   ZOO_AUTOPURGE_PURGEINTERVAL: 1
   # With `ZOO_SUPER_PASSWORD=… docker compose up`, the user super may do everything, also save and restore all data.
@@ -26,18 +32,32 @@ services:
     hostname: zoo1
     ports: ["127.0.0.1:2181:2181"]
     environment: { <<: *variables, ZOO_MY_ID: 1 }
-    volumes: ["data1:/data", "datalog1:/datalog"]
+    volumes: ["data1:/data", "datalog1:/datalog", "size:/size"]
   zoo2:
     <<: *server
     hostname: zoo2
     ports: ["127.0.0.1:2182:2181"]
     environment: { <<: *variables, ZOO_MY_ID: 2 }
-    volumes: ["data2:/data", "datalog2:/datalog"]
+    volumes: ["data2:/data", "datalog2:/datalog", "size:/size"]
   zoo3:
     <<: *server
     hostname: zoo3
     ports: ["127.0.0.1:2183:2181"]
     environment: { <<: *variables, ZOO_MY_ID: 3 }
-    volumes: ["data3:/data", "datalog3:/datalog"]
+    volumes: ["data3:/data", "datalog3:/datalog", "size:/size"]
+  zoo4:
+    <<: *server
+    profiles: [more]
+    hostname: zoo4
+    ports: ["127.0.0.1:2184:2181"]
+    environment: { <<: *variables, ZOO_MY_ID: 4 }
+    volumes: ["data4:/data", "datalog4:/datalog", "size:/size"]
+  zoo5:
+    <<: *server
+    profiles: [more]
+    hostname: zoo5
+    ports: ["127.0.0.1:2185:2181"]
+    environment: { <<: *variables, ZOO_MY_ID: 5 }
+    volumes: ["data5:/data", "datalog5:/datalog", "size:/size"]
 
-volumes: { data1, datalog1, data2, datalog2, data3, datalog3 }
+volumes: { size, data1, datalog1, data2, datalog2, data3, datalog3, data4, datalog4, data5, datalog5 }

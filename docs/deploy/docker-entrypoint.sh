@@ -14,7 +14,20 @@ if [ "${1:-}" = zkServer.sh ] && [ "$(id -u)" = 0 ]; then
   exec setpriv --reuid=zookeeper --regid=zookeeper --init-groups "$0" "$@"
 fi
 
+[ -f "$data/myid" ] || echo "${ZOO_MY_ID:-1}" >"$data/myid"
+
 if [ ! -f "$config" ]; then
+  # The members follow a number. An empty server has no vote, and one beyond the first list adds its own line.
+  scaling=''
+  if [ -n "${ZABRA_MEMBER_ADDRESS:-}" ]; then
+    : "${ZOO_SERVERS:?ZABRA_MEMBER_ADDRESS needs the first list of members in it}" "${ZOO_STANDALONE_ENABLED:=false}"
+    scaling='reconfigEnabled=true db.autocreate=false'
+    id=$(cat "$data/myid")
+    case $ZOO_SERVERS in
+      *"server.$id="*) ;;
+      *) scaling="$scaling server.$id=$(echo "$ZABRA_MEMBER_ADDRESS" | sed "s/{id}/$id/g; s/{ordinal}/$((id - 1))/g")" ;;
+    esac
+  fi
   # ZOO_SERVERS and ZOO_CFG_EXTRA are lines with blanks between them.
   # shellcheck disable=SC2086
   printf '%s\n' \
@@ -30,9 +43,9 @@ if [ ! -f "$config" ]; then
     "admin.enableServer=${ZOO_ADMINSERVER_ENABLED:-true}" \
     ${ZOO_4LW_COMMANDS_WHITELIST:+"4lw.commands.whitelist=$ZOO_4LW_COMMANDS_WHITELIST"} \
     ${ZOO_SERVERS:-server.1=localhost:2888:3888;2181} \
+    $scaling \
     ${ZOO_CFG_EXTRA:-} >"$config"
 fi
-[ -f "$data/myid" ] || echo "${ZOO_MY_ID:-1}" >"$data/myid"
 
 # As in the official image, the AdminServer can be reached from outside. A line in zoo.cfg overrides this.
 flags=-Dzookeeper.admin.serverAddress=0.0.0.0

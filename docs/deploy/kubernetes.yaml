@@ -1,6 +1,6 @@
 # Three servers: kubectl apply -f kubernetes.yaml
-# Clients in the namespace connect to zookeeper:2181. Decide on the number of servers, `replicas` and ZOO_SERVERS, before
-# the first start. docs/deploying.md tells how to change it later.
+# Clients in the namespace connect to zookeeper:2181. For five servers, change `replicas` and nothing else, or:
+#   kubectl scale statefulset/zookeeper --replicas=5
 #
 # Optional: a password for the user super, who may do everything, also save and restore all data:
 #   kubectl create secret generic zookeeper-super --from-literal=password="$(openssl rand -hex 20)"
@@ -61,6 +61,32 @@ spec:
         - podSelector:
             matchLabels: { app: zookeeper }
 ---
+apiVersion: v1
+kind: ServiceAccount
+metadata:
+  name: zookeeper
+  labels: { app: zookeeper }
+---
+# The servers read how many they are to be, whether a pod is gone, and which pods have volumes. They change nothing.
+apiVersion: rbac.authorization.k8s.io/v1
+kind: Role
+metadata:
+  name: zookeeper
+  labels: { app: zookeeper }
+rules:
+  - { apiGroups: [apps], resources: [statefulsets], resourceNames: [zookeeper], verbs: [get] }
+  - { apiGroups: [""], resources: [pods], verbs: [get] }
+  - { apiGroups: [""], resources: [persistentvolumeclaims], verbs: [list] }
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: RoleBinding
+metadata:
+  name: zookeeper
+  labels: { app: zookeeper }
+roleRef: { apiGroup: rbac.authorization.k8s.io, kind: Role, name: zookeeper }
+subjects:
+  - { kind: ServiceAccount, name: zookeeper }
+---
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -86,7 +112,9 @@ spec:
                 topologyKey: kubernetes.io/hostname
                 labelSelector:
                   matchLabels: { app: zookeeper }
-      automountServiceAccountToken: false
+      serviceAccountName: zookeeper
+      # A pod that is scaled away waits up to 45 s until the leader has removed it.
+      terminationGracePeriodSeconds: 60
       # Otherwise Kubernetes sets variables such as ZOOKEEPER_PORT.
       enableServiceLinks: false
       securityContext:
@@ -106,6 +134,11 @@ spec:
             - -c
             - export ZOO_MY_ID=$((${HOSTNAME##*-} + 1)) && exec /docker-entrypoint.sh zkServer.sh start-foreground
           env:
+            - name: ZABRA_STATEFULSET
+              value: zookeeper
+            - name: ZABRA_MEMBER_ADDRESS
+              value: zookeeper-{ordinal}.zookeeper-members:2888:3888;2181
+            # Whom an empty pod asks for the members, and the members of volumes that have no list. Leave it as it is.
             - name: ZOO_SERVERS
               value: >-
                 server.1=zookeeper-0.zookeeper-members:2888:3888;2181

@@ -33,7 +33,7 @@ interface ServerLine {
 
 /**
  * Reads myid, and server.N from zoo.cfg or the dynamic file. A single voter runs as a standalone server and
- * logs an error, as in Apache, unless standaloneEnabled=false. Without a `dataDir` (memory only) there is no
+ * warns, unless standaloneEnabled=false. Without a `dataDir` (memory only) there is no
  * myid. Source: `QuorumPeerConfig.parseDynamicConfig`.
  *
  * @param member See `ConfigInput.member`.
@@ -121,7 +121,8 @@ function keptMembers(
   const kept = findKeptMembers(configFile, dataDir);
   const namedVersion = versionOfFile(settings.text("dynamicConfigFile", "")) ?? 0n;
   if (kept === null || kept.version <= namedVersion) return null;
-  if (namesMembersOf(settings, kept.file)) return kept;
+  // Where the members follow a number, nobody changes them in zoo.cfg.
+  if (settings.environment["ZABRA_MEMBER_ADDRESS"] || namesMembersOf(settings, kept.file)) return kept;
   const isInForce = (namedVersion > 0n || kept.isInForce) && !isWrittenBack(settings, configFile, kept);
   if (isInForce && settings.boolean("reconfigEnabled")) {
     const own = `server.${readMyid(settings, dataDir, false)}`;
@@ -252,7 +253,7 @@ function checkCounts(settings: Settings, lines: readonly ServerLine[], origin: s
   }
   if (observers > 0) throw new ZabraError(`${origin}: observers need at least two server.N that vote`);
   if (voters === 1) {
-    settings.notices.error(`${origin}: only one server is named, so it is ignored and the server runs alone`);
+    settings.notices.warn(`${origin}: only one server is named, so it is ignored and the server runs alone`);
   }
   return false;
 }

@@ -145,6 +145,10 @@ export class Server {
     return this.#clients.address;
   }
 
+  get context(): ServerContext {
+    return this.#context;
+  }
+
   /** What `readiness` and `liveness` look at. */
   get health(): HealthSources {
     return {

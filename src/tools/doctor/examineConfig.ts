@@ -14,6 +14,7 @@ import { memberFindings } from "./memberFindings.ts";
 import { portFindings } from "./portFindings.ts";
 import { quorumFindings } from "./quorumFindings.ts";
 import { digestCommand, saveCommand } from "./saveCommand.ts";
+import { withScalingFinding } from "./scalingFindings.ts";
 
 /** A diagnosis of what a zoo.cfg describes. `place` is its data; null if the file does not tell it. */
 export interface ConfigDiagnosis extends Diagnosis {
@@ -43,7 +44,7 @@ export async function examineConfig(file: string, defines: readonly string[]): P
   const { start } = data;
   if (loaded !== null && start !== null && start.refusal === null)
     findings.push(...memberFindings(loaded.config, start.tree));
-  return { ...data, findings: [...findings, ...ofData], place };
+  return { ...data, findings: [...withScalingFinding(findings, place.dataDir), ...ofData], place };
 }
 
 function asNew(finding: Finding): Finding {

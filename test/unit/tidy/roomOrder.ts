@@ -50,6 +50,7 @@ export const roomOrder: readonly string[] = [
   "src/shell/metrics",
   "src/shell/console",
   "src/shell/server",
+  "src/shell/scaling",
   "src/shell/bench",
   "src/shell/cli",
   "src/shell/launch",

@@ -241,12 +241,18 @@ export class LeaderWrites implements Writes, ExpirySink<ClientConnection> {
     this.#writes.submit(submission, this.#reader, cxid, null, clock.monotonicMs, 0);
   }
 
-  propose(type: number, sessionId: bigint, body: Uint8Array, connection: ClientConnection | null): void {
+  propose(
+    type: number,
+    sessionId: bigint,
+    body: Uint8Array,
+    connection: ClientConnection | null,
+    authIds: readonly AuthId[] = connection?.authIds ?? [],
+  ): void {
     const { clock, outstanding } = this.#server;
     if (this.#writes.isExhausted) return;
     this.#server.account.received(false);
     this.#reader.reset(body, 0, body.length);
-    const submission = this.#begin(type, sessionId, connection?.authIds ?? [], false);
+    const submission = this.#begin(type, sessionId, authIds, false);
     const proposal = this.#writes.submit(submission, this.#reader, 0, connection, clock.monotonicMs, 0);
     if (proposal === null || connection === null) return;
     outstanding.inProcess++;

@@ -331,7 +331,8 @@ describe("loadConfig", () => {
       });
       expect(config.network.clientAddress).to.deep.equal({ host: null, port: 2182 });
       expect(origins.get("clientPort")).to.equal("server.1");
-      expect(notices.filter(({ level }) => level === "error")).to.have.length(1);
+      expect(notices.filter(({ level }) => level === "error")).to.have.length(0);
+      expect(notices.find(({ reason }) => reason.includes("only one server"))?.level).to.equal("warn");
       expect(failure("server.1=localhost:2888:3888;2182").message).to.match(
         /differs from the client part of server.1/,
       );

@@ -1,0 +1,107 @@
+import { once } from "node:events";
+import { mkdirSync } from "node:fs";
+import { connect, createServer, type AddressInfo } from "node:net";
+import { join } from "node:path";
+import { pause } from "../ensemble/members.ts";
+import { HostNames, Machines } from "../ensemble/namespaces.ts";
+import { ApiServer } from "./apiServer.ts";
+import { makeImage } from "./image.ts";
+import { readManifest } from "./manifest.ts";
+import { accountPath, Pod } from "./pod.ts";
+
+const numbers = [1, 2, 3, 4, 5];
+const waitMsMax = 90_000;
+
+/** Waits until something holds. Throws if that takes far longer than it should. */
+export async function until(what: string, holds: () => boolean | Promise<boolean>): Promise<void> {
+  const endMs = performance.now() + waitMsMax;
+  while (!(await holds())) {
+    if (performance.now() > endMs) throw new Error(`waited in vain until ${what}`);
+    await pause(20);
+  }
+}
+
+/** Up to five pods of docs/deploy/kubernetes.yaml without Kubernetes. Needs `enterNamespace`. */
+export class Pods {
+  readonly all: readonly Pod[];
+  readonly api: ApiServer;
+  readonly machines = new Machines(numbers);
+  readonly names: HostNames;
+  /** The variables of pods that are made from now on. */
+  variables: Record<string, string>;
+  /** All that the pods have logged. */
+  readonly lines: { readonly pod: Pod; readonly line: string }[] = [];
+  onLine: (pod: Pod, line: string) => void = () => undefined;
+
+  constructor(folder: string) {
+    const manifest = readManifest();
+    const { metadata, spec } = manifest;
+    const image = makeImage(folder);
+    mkdirSync(join(image, accountPath), { recursive: true });
+    this.names = new HostNames(
+      this.machines,
+      numbers,
+      folder,
+      (number) => `${metadata.name}-${number - 1}.${spec.serviceName}`,
+    );
+    this.api = new ApiServer(folder, manifest, () => this.all);
+    this.variables = Object.fromEntries(
+      spec.template.spec.containers[0].env.flatMap(({ name, value }) =>
+        value === undefined ? [] : [[name, value]],
+      ),
+    );
+    const logged = (pod: Pod, line: string): void => {
+      this.lines.push({ pod, line });
+      this.onLine(pod, line);
+    };
+    const {
+      api: { account },
+      machines,
+    } = this;
+    const world = { folder, image, account, manifest, machines, logged, variables: () => this.variables };
+    this.all = numbers.map((number) => new Pod(number, world));
+  }
+
+  /** The pods that the StatefulSet asks for. */
+  get wanted(): readonly Pod[] {
+    return this.all.slice(0, this.api.replicas);
+  }
+
+  /** Opens the API server, and the service, whose port it resolves with. It leads to the pods that are ready. */
+  async open(): Promise<number> {
+    Object.assign(this.variables, await this.api.listen());
+    for (const pod of this.all)
+      void (async (): Promise<never> => {
+        for (; ; await pause(pod.isReady ? 300 : 50)) await pod.probe();
+      })();
+    let turn = 0;
+    const server = createServer((near) => {
+      const ready = this.all.filter(({ isReady }) => isReady);
+      const pod = ready.at(turn++ % ready.length);
+      if (pod === undefined) return void near.destroy();
+      const far = connect({ host: pod.address, port: 2181 });
+      near.pipe(far).pipe(near);
+      for (const [one, other] of [
+        [near, far],
+        [far, near],
+      ])
+        one.on("error", () => other.destroy()).on("close", () => other.destroy());
+    });
+    await once(server.listen(0, "127.0.0.1"), "listening");
+    return (server.address() as AddressInfo).port;
+  }
+
+  /** Whether just the wanted pods run, are ready, and have each other as members. */
+  get isSettled(): boolean {
+    const members = this.wanted.map(({ number }) => number).join();
+    return this.all.every((pod) =>
+      this.wanted.includes(pod) ? pod.isReady && pod.members() === members : !pod.runs,
+    );
+  }
+
+  /** Throws if a line is at level error. */
+  expectNoErrors(): void {
+    const found = this.lines.find(({ line }) => /"level":(50|60|"error"|"fatal")/.test(line));
+    if (found !== undefined) throw new Error(`${found.pod.name}: ${found.line}`);
+  }
+}

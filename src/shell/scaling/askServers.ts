@@ -1,0 +1,77 @@
+import { notificationVersion, PeerState, type Notification } from "../../../protocol/records/election.ts";
+import type { QuorumServer } from "../../core/quorum/quorumServer.ts";
+import { clearTimeout, setTimeout } from "../../node/realTime.ts";
+import type { EnsembleConfig } from "../config/serverConfig.ts";
+import { ElectionDials } from "../quorum/electionDials.ts";
+import { ElectionSocket } from "../quorum/electionSocket.ts";
+import type { PeerTransport } from "../quorum/peerTransport.ts";
+
+/** What a server says of itself at its election port. */
+export interface ServerWord {
+  readonly hasData: boolean;
+  /** Of its list of members; 0 if that is the one of zoo.cfg. */
+  readonly version: bigint;
+}
+
+/** The id of one who asks is above all others, so it replaces no connection and is not called back. */
+const askerSidMin = 2n ** 62n;
+const answerMsMax = 2000;
+
+/**
+ * Asks servers at their election ports, as one without a vote does, with the TLS and the login of a member.
+ * Resolves with those that have answered.
+ */
+export async function askServers(
+  ensemble: EnsembleConfig,
+  transport: PeerTransport,
+  servers: readonly QuorumServer[],
+): Promise<ReadonlyMap<bigint, ServerWord>> {
+  const words = new Map<bigint, ServerWord>();
+  await Promise.all(
+    servers.map(async (server) => {
+      const answer = await ask(ensemble, transport, server);
+      const version = /^version=([0-9a-f]+)$/m.exec(answer?.config ?? "")?.[1];
+      if (answer === null || version === undefined) return;
+      const hasData = answer.zxid !== -1n || answer.state !== PeerState.LOOKING;
+      words.set(server.sid, { hasData, version: BigInt(`0x${version}`) });
+    }),
+  );
+  return words;
+}
+
+function ask(
+  ensemble: EnsembleConfig,
+  transport: PeerTransport,
+  server: QuorumServer,
+): Promise<Notification | null> {
+  const sid = askerSidMin + ensemble.sid;
+  const targetsOf = ({ addresses }: Pick<QuorumServer, "addresses">): { host: string; port: number }[] =>
+    addresses.map(({ host, electionPort }) => ({ host, port: electionPort }));
+  return new Promise((resolve) => {
+    let connection: ElectionSocket | null = null;
+    const end = (answer: Notification | null): void => {
+      clearTimeout(timer);
+      dials.close();
+      connection?.close();
+      resolve(answer);
+    };
+    const timer = setTimeout(() => end(null), answerMsMax);
+    const dials = new ElectionDials(
+      { ...ensemble, sid, transport, addresses: targetsOf(ensemble), addressesOf: () => targetsOf(server) },
+      {
+        report: () => end(null),
+        connected: (_, socket) => {
+          connection = new ElectionSocket(server.sid, socket, {
+            heard: (_from, answer) => end(answer),
+            lost: () => end(null),
+            unreadable: () => end(null),
+            drained: () => undefined,
+          });
+          const vote = { leader: sid, zxid: -1n, electionEpoch: 0n, peerEpoch: 0n };
+          connection.send({ ...vote, state: PeerState.LOOKING, version: notificationVersion, config: "" });
+        },
+      },
+    );
+    dials.dial(server.sid);
+  });
+}

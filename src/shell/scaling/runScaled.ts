@@ -1,0 +1,35 @@
+import type { ServerConfig } from "../config/serverConfig.ts";
+import { runServer as runMember, type RunHooks, type Server } from "../server/server.ts";
+import { settleFounding } from "./founding.ts";
+import { MemberKeeper } from "./memberKeeper.ts";
+import { readScaling } from "./scalingSettings.ts";
+import { TroubleNote } from "./troubleNote.ts";
+
+/** Starts a server of an ensemble whose members follow a number. Rejects as any start does. */
+export async function runServer(
+  config: ServerConfig,
+  hooks: RunHooks,
+): Promise<Pick<Server, "stop" | "closed">> {
+  const scaling = readScaling(config, process.env);
+  const patienceMs = scaling.ensemble.initLimit * config.sessions.tickTimeMs;
+  const note = new TroubleNote(config.disk.dataDir, hooks.log, patienceMs);
+  const ensemble = await settleFounding(config, scaling, hooks.log, note);
+  const server = await runMember({ ...config, ensemble }, hooks);
+  const { context } = server;
+  const { peer } = context.machines;
+  if (peer === null) throw new Error("a member of an ensemble has started alone");
+  const keeper = new MemberKeeper(context, peer, scaling, note);
+  keeper
+    .run()
+    .catch((error: unknown) =>
+      context.log.error({ err: error }, "the members no longer follow the number of servers"),
+    );
+  const stop = async (): Promise<void> => {
+    try {
+      await keeper.leave();
+    } finally {
+      await server.stop();
+    }
+  };
+  return { closed: server.closed, stop };
+}

@@ -1,0 +1,60 @@
+import { parseQuorumServer, type QuorumServer } from "../../core/quorum/quorumServer.ts";
+import { ZabraError } from "../../core/zabraError.ts";
+import type { Environment } from "../config/jvmOptionPlaces.ts";
+import type { EnsembleConfig, ServerConfig } from "../config/serverConfig.ts";
+import { ReplicasFile } from "./replicasFile.ts";
+import type { SizeSource } from "./sizeSource.ts";
+import { StatefulSet } from "./statefulSet.ts";
+
+/** How the number of servers becomes a list of members. */
+export interface Scaling {
+  readonly ensemble: EnsembleConfig;
+  readonly configFile: string;
+  readonly source: SizeSource;
+  /** Returns the line server.N of the container with this number. */
+  readonly serverOf: (sid: bigint) => QuorumServer;
+}
+
+/** Reads the variables. Throws a ZabraError if they are wrong, or if zoo.cfg is not safe with them. */
+export function readScaling({ ensemble, disk }: ServerConfig, env: Environment): Scaling {
+  const pattern = env["ZABRA_MEMBER_ADDRESS"] ?? "";
+  if (!/\{(id|ordinal)\}/.test(pattern))
+    throw new ZabraError(
+      `ZABRA_MEMBER_ADDRESS=${pattern} is the same for all servers`,
+      "write {id} for the number of a server, or {ordinal} for that of its pod: zoo{id}:2888:3888;2181",
+    );
+  const serverOf = (sid: bigint): QuorumServer =>
+    parseQuorumServer(sid, pattern.replaceAll("{id}", `${sid}`).replaceAll("{ordinal}", `${sid - 1n}`));
+  if (!serverOf(1n).isParticipant)
+    throw new ZabraError(`ZABRA_MEMBER_ADDRESS=${pattern} gives no server a vote`, "remove :observer");
+  const configFile = ensemble?.configFile ?? null;
+  if (
+    configFile === null ||
+    ensemble?.reconfigEnabled !== true ||
+    ensemble.votersMin > 1 ||
+    disk.dbAutocreate
+  )
+    throw new ZabraError(
+      "ZABRA_MEMBER_ADDRESS is set, and the configuration is not that of an ensemble that grows and shrinks",
+      "write lines server.N, reconfigEnabled=true, standaloneEnabled=false and db.autocreate=false into zoo.cfg",
+    );
+  if (ensemble.config.hierarchy !== null)
+    throw new ZabraError("ZABRA_MEMBER_ADDRESS cannot be combined with group.N and weight.N", "remove it");
+  return { ensemble, configFile, source: sourceOf(env), serverOf };
+}
+
+function sourceOf(env: Environment): SizeSource {
+  const { ZABRA_STATEFULSET: set = "", ZABRA_REPLICAS_FILE: file = "", ZOO_SERVERS: first = "" } = env;
+  if ((set === "") === (file === ""))
+    throw new ZabraError(
+      "ZABRA_MEMBER_ADDRESS needs one place that tells the number of servers",
+      "set either ZABRA_STATEFULSET or ZABRA_REPLICAS_FILE",
+    );
+  if (set === "") return new ReplicasFile(file, first.match(/\bserver\./g)?.length ?? 1);
+  if (!/^[a-z0-9][a-z0-9.-]*$/.test(set))
+    throw new ZabraError(
+      `ZABRA_STATEFULSET=${set} is no name in Kubernetes`,
+      "write that of the StatefulSet",
+    );
+  return new StatefulSet(set, env);
+}
