@@ -1,0 +1,156 @@
+// The Helm chart without a cluster: what it makes is valid for Kubernetes, and servers take the configuration that
+// comes of each set of values. kubernetes.ts runs it.
+//
+//   npx tsx compat/engines/chart.ts
+import assert from "node:assert/strict";
+import { mkdtempSync, readFileSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { inContainer, kubernetesTools, makeImage } from "../deploy/image.ts";
+import { check, end } from "../ensemble/checks.ts";
+import { certificateNames, chart, issue, password, render, samples } from "./chartSamples.ts";
+import { call, helmPackages, installed } from "./kubernetesTools.ts";
+
+interface Resource {
+  readonly kind: string;
+  readonly spec: { readonly template: { readonly spec: { readonly containers: readonly [Container] } } };
+}
+
+interface Container {
+  readonly command: readonly string[];
+  readonly env: readonly { readonly name: string; readonly value: string }[];
+  readonly volumeMounts: readonly { readonly name: string; readonly mountPath: string }[];
+}
+
+installed(helmPackages);
+const folder = mkdtempSync(join(tmpdir(), "zabra-chart-"));
+const tools = kubernetesTools();
+const image = makeImage(folder);
+const secrets: Readonly<Record<string, Readonly<Record<string, string>>>> = {
+  tls: await issue(folder, await certificateNames("default")),
+  logins: { app: password },
+  super: { password },
+};
+
+/** Lines of the configuration that each set of values must give. */
+const expected: Readonly<Record<string, readonly string[]>> = {
+  defaults: [
+    "clientPort=2181",
+    "sslQuorum=false",
+    "autopurge.purgeInterval=1",
+    "metricsProvider.httpPort=7000",
+  ],
+  "one bare server": ["clientPort=2181", "zabra.console=false"],
+  "TLS beside the plain port": ["clientPort=2181", "secureClientPort=2281", "enforce.auth.enabled=false"],
+  everything: [
+    "sslQuorum=true",
+    "enforce.auth.enabled=true",
+    "zabra.console=true",
+    "tickTime=1000",
+    "snapCount=1000000",
+    "4lw.commands.whitelist=srvr, mntr",
+  ],
+};
+
+async function parse<T>(yaml: string): Promise<T[]> {
+  const script = "import json, sys, yaml; print(json.dumps([d for d in yaml.safe_load_all(sys.stdin) if d]))";
+  return JSON.parse(await call(join(tools, "python"), ["-c", script], yaml));
+}
+
+async function podOf(values: object): Promise<Resource["spec"]["template"]> {
+  const resources = await parse<Resource>(await render(values));
+  return (resources.find(({ kind }) => kind === "StatefulSet") ?? assert.fail("no StatefulSet")).spec
+    .template;
+}
+
+/** Runs the command of the second pod up to the start of its server, and returns what `zabra` says in its place. */
+async function configurationOf(values: object): Promise<string> {
+  const [{ command, env, volumeMounts }] = (await podOf(values)).spec.containers;
+  const mounts = volumeMounts.flatMap(({ name, mountPath }) => {
+    const volume = mkdtempSync(join(folder, `${name}-`));
+    for (const [key, text] of Object.entries(secrets[name] ?? {})) writeFileSync(join(volume, key), text);
+    return ["--bind", volume, mountPath];
+  });
+  const root = mkdtempSync(join(folder, "root-"));
+  await call("cp", ["-alT", image, root]);
+  const variables = Object.fromEntries(env.map(({ name, value }) => [name, value]));
+  const instead = "sh -c 'zabra --check-config /conf/zoo.cfg && zabra --print-config /conf/zoo.cfg' 2>&1";
+  const words = command.map((word) => word.replace("zkServer.sh start-foreground", instead));
+  const [program, ...rest] = inContainer(
+    ["--bind", root, "/", ...mounts],
+    { ...variables, HOSTNAME: "zookeeper-1" },
+    words,
+  );
+  return call(program, rest);
+}
+
+await check("helm finds no fault, and a package has the version as the tag of its image", async () => {
+  await call("helm", ["lint", "--strict", chart]);
+  await call("helm", ["package", chart, "--version=1.2.3", "--app-version=1.2.3", `--destination=${folder}`]);
+  assert.match(
+    await call("helm", ["template", "zookeeper", join(folder, "zabra-1.2.3.tgz")]),
+    /image: "zabra:1\.2\.3"/,
+  );
+});
+
+await check("the resources are valid", async () => {
+  const text = await render(samples["everything"]);
+  const known = (await parse<Resource>(text)).filter(
+    ({ kind }) => !["Certificate", "ServiceMonitor"].includes(kind),
+  );
+  const file = join(folder, "all.yaml");
+  writeFileSync(file, known.map((resource) => JSON.stringify(resource)).join("\n---\n"));
+  await call(join(tools, "kubernetes-validate"), ["--strict", file]);
+});
+
+for (const [name, values] of Object.entries(samples)) {
+  await check(`a server takes the configuration: ${name}`, async () => {
+    const said = await configurationOf(values);
+    // Without TLS the ports between servers are open, which the server says.
+    assert.deepEqual(said.match(/^warn(?!.*may act as a member).*/gm), null);
+    const lines = said.split("\n").map((line) => line.split("  # ")[0]);
+    assert.deepEqual(
+      expected[name].filter((line) => !lines.includes(line)),
+      [],
+      said,
+    );
+  });
+}
+
+await check("another number of servers changes no pod", async () => {
+  const values = samples["everything"];
+  assert.deepEqual(await podOf({ ...values, replicas: 1 }), await podOf({ ...values, replicas: 7 }));
+});
+
+await check("wrong values are refused by name", async () => {
+  const wrong: readonly (readonly [object, RegExp])[] = [
+    [{ replicaCount: 5 }, /replicaCount/],
+    [{ replicas: "three" }, /replicas/],
+    [{ storage: { size: "10" } }, /storage.size/],
+    [{ image: { repository: "zabra:1" } }, /image.repository/],
+    [{ spread: { zones: "hard" } }, /spread.zones/],
+    [{ backup: { keep: 0 } }, /backup.keep/],
+    [{ tls: { issuer: { kind: "Issuer" } } }, /tls.issuer/],
+    [{ tls: { secret: "a", issuer: { name: "b" } } }, /tls.secret and tls.issuer/],
+    [{ config: { "server.4": "a:2888:3888" } }, /the key server.4/],
+    [{ config: { sslQuorum: false }, tls: { secret: "a" } }, /the key sslQuorum/],
+    [{ config: { tickTime: "1\ndataDir=/" } }, /config.tickTime/],
+    [{ metrics: { enabled: false, serviceMonitor: { enabled: true } } }, /metrics.enabled is false/],
+  ];
+  for (const [values, reason] of wrong) await assert.rejects(render(values), reason);
+});
+
+await check("the values that the README calls ours exist", async () => {
+  const [values] = await parse<object>(readFileSync(join(chart, "values.yaml"), "utf8"));
+  const cells = readFileSync(join(chart, "README.md"), "utf8").matchAll(/^\|.*\|.*\|(.*)\|$/gm);
+  const paths = [...cells].flatMap(([, cell]) => [...cell.matchAll(/`([\w.]+)`/g)].map(([, path]) => path));
+  assert.ok(paths.length > 20, "the table is not found");
+  const find = (path: string): unknown =>
+    path.split(".").reduce<unknown>((at, key) => Object(at)[key], values);
+  assert.deepEqual(
+    paths.filter((path) => find(path) === undefined),
+    [],
+  );
+});
+
+end(folder);

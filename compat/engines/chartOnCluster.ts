@@ -1,0 +1,210 @@
+import assert from "node:assert/strict";
+import { X509Certificate } from "node:crypto";
+import { once } from "node:events";
+import { connect as connectTcp } from "node:net";
+import { connect as connectTls } from "node:tls";
+import { check } from "../ensemble/checks.ts";
+import { certificateNames, chart, issue, password } from "./chartSamples.ts";
+import type { Ensemble } from "./kubernetesEnsemble.ts";
+import { apply, call } from "./kubernetesTools.ts";
+import { eventually } from "./programs.ts";
+
+/* The chart with running pods. */
+
+/** The node has fewer cores than five servers ask for. */
+const small = { resources: { requests: { cpu: "10m" } } };
+
+function upgrade({ namespace }: Ensemble, values: object, ...more: readonly string[]): Promise<string> {
+  const words = [
+    "upgrade",
+    "--install",
+    "zookeeper",
+    chart,
+    "--namespace",
+    namespace,
+    "--values",
+    "-",
+    ...more,
+  ];
+  return call("helm", words, JSON.stringify({ ...small, ...values }));
+}
+
+function addSecret({ namespace }: Ensemble, name: string, stringData: object): Promise<void> {
+  return apply({ apiVersion: "v1", kind: "Secret", metadata: { name, namespace }, stringData });
+}
+
+function addClaim({ namespace }: Ensemble): Promise<void> {
+  const spec = { accessModes: ["ReadWriteOnce"], resources: { requests: { storage: "1Gi" } } };
+  return apply({
+    apiVersion: "v1",
+    kind: "PersistentVolumeClaim",
+    metadata: { name: "backups", namespace },
+    spec,
+  });
+}
+
+/** Runs a Job of one of the CronJobs, by the commands of the chart's README, and returns its log. */
+async function runJob(
+  ensemble: Ensemble,
+  kind: string,
+  name: string,
+  ...variables: readonly string[]
+): Promise<string> {
+  let job = await ensemble.kubectl(
+    "create",
+    "job",
+    name,
+    `--from=cronjob/zookeeper-${kind}`,
+    "--dry-run=client",
+    "-oyaml",
+  );
+  if (variables.length > 0)
+    job = await call("kubectl", ["set", "env", "--local", "-f-", "-oyaml", ...variables], job);
+  await call("kubectl", ["--namespace", ensemble.namespace, "create", "-f-"], job);
+  const outcome = await eventually(async () => {
+    const types = await ensemble.kubectl(
+      "get",
+      "job",
+      name,
+      "--output=jsonpath={.status.conditions[*].type}",
+    );
+    assert.match(types, /Complete|Failed/);
+    return types;
+  });
+  const log = await ensemble.kubectl("logs", `job/${name}`);
+  assert.match(outcome, /Complete/, log);
+  return log;
+}
+
+/** Znodes that only their owner may read are saved, damaged, and brought back: first a part, then all. */
+async function checkWayBack(ensemble: Ensemble, name: string): Promise<void> {
+  const [one, two] = [`/${name}-one`, `/${name}-two`];
+  const owner = { ...ensemble.options, auth: [{ scheme: "digest", auth: "owner:secret" }] };
+  const ask: Ensemble["ask"] = (use) => ensemble.ask(use, undefined, owner);
+  const state = (): Promise<string[]> =>
+    ask(async (zk) => {
+      await zk.sync();
+      return Promise.all(
+        [one, two].map(async (path) => Buffer.from((await zk.get(path)).data ?? []).toString()),
+      );
+    });
+  await ask((zk) => Promise.all([one, two].map((path) => zk.create(path, "saved", { acl: "creator" }))));
+  const log = await runJob(ensemble, "backup", `${name}-backup`);
+  const [, backup] = /\/backups\/(zookeeper\/[^\s:,]+)/.exec(log) ?? assert.fail(log);
+  await ask((zk) => Promise.all([one, two].map((path) => zk.set(path, "damaged"))));
+  assert.ok((await runJob(ensemble, "restore", `${name}-list`)).includes(backup), "the backup is not listed");
+  await runJob(ensemble, "restore", `${name}-part`, `BACKUP=${backup}`, `ZNODE=${one}`);
+  assert.deepEqual(await state(), ["saved", "damaged"]);
+  await ask((zk) => zk.delete(one));
+  await runJob(ensemble, "restore", `${name}-all`, `BACKUP=${backup}`);
+  assert.deepEqual(await state(), ["saved", "saved"]);
+}
+
+/** Clients without a login lose their connection. */
+async function assertTurnedAway(ensemble: Ensemble, options: Ensemble["options"]): Promise<void> {
+  await assert.rejects(ensemble.ask((zk) => zk.create("/stranger"), 0, options));
+  assert.ok(!(await ensemble.ask((zk) => zk.children("/"), 0)).includes("stranger"));
+}
+
+/** Begins with the defaults, and turns one thing on after the other. */
+export async function checkPlainChart(ensemble: Ensemble, folder: string): Promise<void> {
+  const superPassword = (): Promise<string> =>
+    ensemble.kubectl("get", "secret", "zookeeper-super", "--output=jsonpath={.data}");
+  const rolledOut = (): Promise<string> =>
+    ensemble.kubectl("rollout", "status", "statefulset/zookeeper", "--timeout=300s");
+  const values = { console: { enabled: true }, backup: { claim: "backups" }, logins: { secret: "users" } };
+  await check("the chart starts three servers, which give metrics", async () => {
+    await upgrade(ensemble, {}, "--wait");
+    await ensemble.settled(3);
+    assert.match(
+      await (await fetch(`http://${ensemble.host(2)}:7000/metrics`)).text(),
+      /^zabra_ready(\{.*\})? 1/m,
+    );
+  });
+  await check(
+    "an upgrade turns on console and logins under load, and keeps the password of super",
+    async () => {
+      const before = await superPassword();
+      await Promise.all([addSecret(ensemble, "users", { app: password }), addClaim(ensemble)]);
+      await ensemble.underLoad("upgrade", async () => {
+        await upgrade(ensemble, { ...values, logins: { secret: "users", required: false } });
+        await rolledOut();
+      });
+      assert.equal(await superPassword(), before);
+      assert.match(await (await fetch(`http://${ensemble.host(0)}:8080/`)).text(), /<html|<!doctype html/i);
+    },
+  );
+  await check("required logins turn away strangers and wrong passwords", async () => {
+    await upgrade(ensemble, values);
+    await rolledOut();
+    ensemble.options = { sasl: { username: "app", password } };
+    await ensemble.settled(3);
+    await assertTurnedAway(ensemble, {});
+    await assertTurnedAway(ensemble, { sasl: { username: "app", password: "wrong" } });
+  });
+  await check("a backup and the way back, with logins", () => checkWayBack(ensemble, "plain"));
+  await check("TLS is turned on later, with the data", async () => {
+    const keys = await issue(folder, await certificateNames(ensemble.namespace));
+    await addSecret(ensemble, "keys", keys);
+    await upgrade(ensemble, { ...values, tls: { secret: "keys", clientAuth: "none" } });
+    await ensemble.kubectl("delete", "pods", "--selector=app.kubernetes.io/instance=zookeeper");
+    ensemble.options = { ...ensemble.options, tls: { ca: keys["ca.crt"] } };
+    await ensemble.settled(3);
+    assert.ok((await ensemble.ask((zk) => zk.children("/"))).includes("upgrade"));
+    await assert.rejects(once(connectTcp(2181, ensemble.host(0)), "connect"), { code: "ECONNREFUSED" });
+  });
+}
+
+/** With TLS and certificates of clients from the first start on. */
+export async function checkSecuredChart(ensemble: Ensemble, folder: string): Promise<void> {
+  const names = await certificateNames(ensemble.namespace);
+  const { "ca.crt": ca, "tls.crt": cert, "tls.key": key } = await issue(folder, ["app"]);
+  const values = {
+    tls: { secret: "keys" },
+    logins: { secret: "users" },
+    backup: { claim: "backups", schedule: "* * * * *", keep: 100 },
+  };
+  const unscheduled = { ...values, backup: { ...values.backup, schedule: "@yearly" } };
+  ensemble.options = { tls: { ca, cert, key } };
+  await check("the chart starts with TLS, and turns away clients without a certificate", async () => {
+    await addSecret(ensemble, "keys", await issue(folder, names));
+    await Promise.all([addSecret(ensemble, "users", { app: password }), addClaim(ensemble)]);
+    await upgrade(ensemble, values, "--wait");
+    await ensemble.settled(3);
+    await assertTurnedAway(ensemble, { tls: { ca } });
+  });
+  await check("with TLS, helm upgrade goes from three to five and back, and loses no write", () =>
+    ensemble.growAndShrink((replicas) => upgrade(ensemble, { ...values, replicas })),
+  );
+  await check("backups are taken by the clock", async () => {
+    const words = ["get", "cronjob", "zookeeper-backup", "--output=jsonpath={.status.lastSuccessfulTime}"];
+    await eventually(async () => assert.notEqual(await ensemble.kubectl(...words), ""), 180_000);
+    await upgrade(ensemble, unscheduled);
+  });
+  await check("a backup and the way back, with TLS", () => checkWayBack(ensemble, "secured"));
+  await check("a renewed certificate is used without a restart", async () => {
+    const containers = (): Promise<string[]> => Promise.all([0, 1, 2].map((i) => ensemble.running(i)));
+    const before = await containers();
+    const renewed = await issue(folder, names);
+    await addSecret(ensemble, "keys", renewed);
+    for (const host of [0, 1, 2].map((i) => ensemble.host(i))) {
+      for (const port of [2281, 8080]) {
+        await eventually(async () => {
+          const socket = connectTls({ host, port, ca, cert, key });
+          await once(socket, "secureConnect");
+          const shown = socket.getPeerCertificate().serialNumber;
+          socket.destroy();
+          assert.equal(shown, new X509Certificate(renewed["tls.crt"]).serialNumber);
+        });
+      }
+    }
+    assert.deepEqual(await containers(), before);
+  });
+  await check("a new installation goes on with the old volumes", async () => {
+    await call("helm", ["uninstall", "zookeeper", "--namespace", ensemble.namespace, "--wait"]);
+    await ensemble.settled(0);
+    await upgrade(ensemble, unscheduled);
+    await ensemble.settled(3);
+    assert.ok((await ensemble.ask((zk) => zk.children("/"))).includes("secured-two"));
+  });
+}

@@ -1,0 +1,44 @@
+import { execFile, spawnSync } from "node:child_process";
+import { existsSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { cacheFolder, skipFor } from "./programs.ts";
+
+/* The programs of Kubernetes and Helm, from conda-forge, and how the checks call them. */
+
+export const helmPackages = ["kubernetes-helm=4.2.0"];
+export const clusterPackages = ["kubernetes-server=1.34.3", "etcd=3.4.16", "cni-plugins=1.3.0"];
+
+/** Puts the packages' programs on the PATH and returns their folder, which is made on first use, or skips. */
+export function installed(packages: readonly string[]): string {
+  const folder = join(cacheFolder(), packages.join("+").replaceAll("=", "-"));
+  const mark = join(folder, "complete");
+  if (!existsSync(mark)) {
+    const words = ["create", "-y", "-q", "-p", folder, "-c", "conda-forge", ...packages];
+    const { status, stderr, error } = spawnSync("micromamba", words, { encoding: "utf8" });
+    if (error !== undefined) skipFor(`no micromamba on this machine, to fetch ${packages.join(", ")}`);
+    if (status !== 0)
+      skipFor(`micromamba cannot fetch ${packages.join(", ")}: ${stderr.trim().split("\n").at(-1)}`);
+    writeFileSync(mark, "");
+  }
+  process.env["PATH"] = `${join(folder, "bin")}:${process.env["PATH"]}`;
+  return folder;
+}
+
+/** Resolves to the standard output; the error has all that the command has said. */
+export function call(command: string, words: readonly string[], input = ""): Promise<string> {
+  return new Promise((resolve, reject) => {
+    const child = execFile(command, words, { maxBuffer: 1 << 26, timeout: 600_000 }, (error, out, said) => {
+      if (error === null) resolve(out);
+      else reject(new Error(`${command} ${words.join(" ")}: ${said}${out}`.trim()));
+    });
+    child.stdin?.on("error", () => {}).end(input);
+  });
+}
+
+export function kubectl(...words: readonly string[]): Promise<string> {
+  return call("kubectl", words);
+}
+
+export async function apply(...items: readonly object[]): Promise<void> {
+  await call("kubectl", ["apply", "-f", "-"], JSON.stringify({ apiVersion: "v1", kind: "List", items }));
+}

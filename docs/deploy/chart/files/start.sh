@@ -1,0 +1,24 @@
+# Starts a server. The first pod, which has the number 0, is server.1.
+set -eu
+export ZOO_MY_ID=$((${HOSTNAME##*-} + 1))
+if [ -d /tls ]; then
+  # A key store is one file, and the Secret has two. The server reads a renewed one by itself.
+  renew() {
+    { cat /tls/tls.key && echo && cat /tls/tls.crt; } >/conf/next.pem || return
+    cmp -s /conf/next.pem /conf/keys.pem || mv /conf/next.pem /conf/keys.pem
+  }
+  renew
+  while sleep 10; do renew || true; done &
+fi
+if [ -d /logins ]; then
+  {
+    echo 'Server { org.apache.zookeeper.server.auth.DigestLoginModule required'
+    for file in /logins/*; do
+      [ -f "$file" ] || continue
+      # JAAS would take ${...} in a password for a property.
+      printf '"user_%s"="%s"\n' "${file##*/}" "$(sed 's/[\\"]/\\&/g; s/\$/${chart.dollar}/g' "$file")"
+    done
+    printf '"user_zabra-restore"="%s"; };\n' "$(sha256sum </super/password | cut -c-64)"
+  } >/conf/jaas.conf
+fi
+exec /docker-entrypoint.sh zkServer.sh start-foreground

@@ -1,0 +1,70 @@
+{{/* The keys of zoo.cfg that follow from the values. The client port is not among the members, which are stored
+with the data: it could never be closed. */}}
+{{- define "zabra.keys" -}}
+# The name of a new pod may not be known yet when its server begins to listen.
+quorumListenOnAllIPs: true
+{{- if include "zabra.isPlain" . }}
+clientPort: 2181
+{{- end }}
+{{- if include "zabra.tlsSecret" . }}
+secureClientPort: 2281
+ssl.clientAuth: {{ .Values.tls.clientAuth }}
+ssl.keyStore.location: /conf/keys.pem
+ssl.trustStore.location: /tls/ca.crt
+ssl.trustStore.type: PEM
+client.certReload: true
+sslQuorum: true
+ssl.quorum.keyStore.location: /conf/keys.pem
+ssl.quorum.trustStore.location: /tls/ca.crt
+ssl.quorum.trustStore.type: PEM
+sslQuorumReloadCertFiles: true
+admin.forceHttps: true
+{{- end }}
+{{- if .Values.logins.secret }}
+java.security.auth.login.config: /conf/jaas.conf
+fips-mode: false
+authProvider.sasl: org.apache.zookeeper.server.auth.SASLAuthenticationProvider
+{{- if .Values.logins.required }}
+enforce.auth.enabled: true
+enforce.auth.schemes: sasl{{ if include "zabra.tlsSecret" . }},x509{{ end }}
+{{- end }}
+{{- end }}
+{{- if .Values.metrics.enabled }}
+metricsProvider.className: org.apache.zookeeper.metrics.prometheus.PrometheusMetricsProvider
+metricsProvider.httpPort: 7000
+{{- end }}
+{{- if .Values.console.enabled }}
+zabra.console: true
+{{- end }}
+{{- end }}
+
+{{/* The variables from which the image writes zoo.cfg. */}}
+{{- define "zabra.config" -}}
+{{- $keys := include "zabra.keys" . | fromYaml }}
+{{- $fixed := "^(server\\..*|(secureC|c)lientPort(Address)?|data(Log)?Dir|dynamicConfigFile|(reconfig|standalone)Enabled|db\\.autocreate|admin\\.(enableServer|serverPort|serverAddress))$" }}
+{{- range $key, $value := .Values.config }}
+{{- if or (hasKey $keys $key) (regexMatch $fixed $key) }}
+{{- fail (printf "config has the key %s, which the chart decides: remove it" $key) }}
+{{- end }}
+{{- $_ := set $keys $key $value }}
+{{- end }}
+{{- if not (hasKey $keys "autopurge.purgeInterval") }}
+{{- $_ := set $keys "autopurge.purgeInterval" 1 }}
+{{- end }}
+{{- $variables := dict "tickTime" "ZOO_TICK_TIME" "initLimit" "ZOO_INIT_LIMIT" "syncLimit" "ZOO_SYNC_LIMIT"
+  "maxClientCnxns" "ZOO_MAX_CLIENT_CNXNS" "autopurge.purgeInterval" "ZOO_AUTOPURGE_PURGEINTERVAL"
+  "autopurge.snapRetainCount" "ZOO_AUTOPURGE_SNAPRETAINCOUNT" }}
+{{- $lines := list }}
+{{- range $key, $value := $keys }}
+{{- /* As JSON, a million is not 1e+06. Blanks would end a line of ZOO_CFG_EXTRA, and Kubernetes would expand $(NAME). */}}
+{{- $text := kindIs "string" $value | ternary $value (toJson $value) | replace "\\" "\\\\" | replace " " "\\u0020" | replace "$" "$$" }}
+{{- if hasKey $variables $key }}
+- { name: {{ get $variables $key }}, value: {{ quote $text }} }
+{{- else }}
+{{- $lines = append $lines (printf "%s=%s" $key $text) }}
+{{- end }}
+{{- end }}
+- name: ZOO_CFG_EXTRA
+  value: >-
+    {{- join "\n" $lines | nindent 4 }}
+{{- end }}

@@ -1,0 +1,21 @@
+{{- if .Values.metrics.serviceMonitor.enabled }}
+{{- if not .Values.metrics.enabled }}
+{{- fail "metrics.serviceMonitor.enabled is true, but metrics.enabled is false: turn both on, or both off" }}
+{{- end }}
+apiVersion: monitoring.coreos.com/v1
+kind: ServiceMonitor
+metadata:
+  name: {{ include "zabra.name" . }}
+  labels: {{- merge (dict) .Values.metrics.serviceMonitor.labels (include "zabra.labels" . | fromYaml) | toYaml | nindent 4 }}
+spec:
+  selector:
+    matchLabels: {{- include "zabra.release" . | nindent 6 }}
+      app.kubernetes.io/component: members
+  endpoints:
+    - port: metrics
+      # The labels that the alerts and the dashboard of docs/monitoring expect.
+      relabelings:
+        - { action: replace, targetLabel: job, replacement: zookeeper }
+        - { action: replace, targetLabel: ensemble, replacement: {{ .Release.Namespace }}/{{ include "zabra.name" . }} }
+        - { action: replace, targetLabel: instance, sourceLabels: [__meta_kubernetes_pod_name] }
+{{- end }}
