@@ -3,7 +3,7 @@
 # ours and Apache's server in turns, folders of older versions of Apache's, many seeds of the simulated disk, every
 # client suite against both servers, every package manager, every mutant, and the differential fuzzer for DIFF_MINUTES
 # (60) on each of DIFF_SEEDS (three known ones and a fresh one). Arguments choose parts: fuzz kill folders older disk
-# suites simulate matrix ensemble three mutants difference packages. SHARE (100) is the percentage of the loops' seconds,
+# suites simulate matrix ensemble three mutants difference packages kubernetes. SHARE (100) is the percentage of the loops' seconds,
 # frames and seeds that are run: whole it takes a night, with SHARE=25 and DIFF_MINUTES=5 some two hours. What no clock
 # of a server or a client decides (fuzzers, simulator, mutants) runs in a second lane beside the rest, at a lower
 # priority. Ends with "N passed, N failed" over all parts.
@@ -22,6 +22,7 @@ part() {
   p=$(grep -oE '[0-9]+ (passed|passing)' "$log" | tail -n 1 | grep -oE '^[0-9]+')
   f=$(grep -oE '[0-9]+ (failed|failing)' "$log" | tail -n 1 | grep -oE '^[0-9]+')
   p=${p:-0} f=${f:-0}
+  if [ "$code" -eq 0 ] && [ "$p" -eq 0 ] && grep -m 1 '^skipped: ' "$log"; then rm "$log" && return; fi
   if [ "$f" -eq 0 ] && { [ "$code" -ne 0 ] || [ "$p" -eq 0 ]; }; then f=1; fi
   echo "$p $f" >>"$counts"
   # One write, so that the two lanes do not mix their lines.
@@ -60,6 +61,8 @@ for words in "" --planted "--servers mixed" "--servers zabra --size 5"; do
   read -ra options <<<"$words"
   wanted matrix && part npm run --silent compat:matrix -- "${options[@]}"
 done
+wanted kubernetes && .ci/tools podman=podman runc=runc debootstrap=debootstrap iptables=iptables nft=nftables containerd=containerd
+wanted kubernetes && part npx tsx compat/engines/kubernetes.ts
 wanted packages && part npm run --silent compat:managers
 wanted kill && part npm run --silent loop:kill -- --seconds "$(share 600)"
 wanted folders && part npm run --silent loop:folders -- --seconds "$(share 600)"

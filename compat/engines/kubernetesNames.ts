@@ -45,10 +45,8 @@ async function readNames(get: Get): Promise<Map<string, string[]>> {
   const add = (name: string, value: string): unknown => names.set(name, [...(names.get(name) ?? []), value]);
   for (const { metadata, spec } of services.items) {
     const service = `${metadata.name}.${metadata.namespace}.svc.cluster.local`;
-    if (spec.clusterIP !== "None") {
-      add(service, spec.clusterIP);
-      continue;
-    }
+    const isHeadless = spec.clusterIP === "None";
+    if (!isHeadless) add(service, spec.clusterIP);
     const endpoints = slices.items
       .filter((slice) => slice.metadata.namespace === metadata.namespace)
       .filter((slice) => slice.metadata.labels?.["kubernetes.io/service-name"] === metadata.name)
@@ -56,10 +54,10 @@ async function readNames(get: Get): Promise<Map<string, string[]>> {
     for (const { addresses, hostname, conditions } of endpoints) {
       const [ip] = addresses;
       if (ip === undefined || conditions.ready !== true) continue;
-      add(service, ip);
-      if (hostname === undefined) continue;
-      add(`${hostname}.${service}`, ip);
-      add(`${ip.split(".").reverse().join(".")}.in-addr.arpa`, `${hostname}.${service}`);
+      const name = `${hostname ?? ip.replaceAll(".", "-")}.${service}`;
+      if (isHeadless) add(service, ip);
+      add(name, ip);
+      add(`${ip.split(".").reverse().join(".")}.in-addr.arpa`, name);
     }
   }
   return names;

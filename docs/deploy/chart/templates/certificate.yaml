@@ -11,6 +11,8 @@ spec:
   commonName: {{ $name }}
   dnsNames:
     - "*.{{ include "zabra.domain" . }}"
+    # A server knows one that joins by the name of its address. CoreDNS may give this one.
+    - "*.{{ $name }}.{{ .Release.Namespace }}.svc.{{ .Values.clusterDomain }}"
     - {{ $name }}
     - {{ $name }}.{{ .Release.Namespace }}
     - {{ $name }}.{{ .Release.Namespace }}.svc
