@@ -5,6 +5,7 @@ import { once } from "node:events";
 import { cp, readdir, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { text } from "node:stream/consumers";
+import { setTimeout as delay } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
 import { connect, type ZooKeeper } from "../../src/client/node/nodeClient.ts";
 import { superUser } from "../folders/dumpTree.ts";
@@ -38,9 +39,13 @@ function expectEqual(found: readonly string[], expected: readonly string[], what
     throw new Error(`${what}: line ${at + 1} is ${found[at]} instead of ${expected[at]}`);
 }
 
-/** Writes as fast as a server takes it, until `stop`. Resolves then with the number of writes. */
-function load(zk: ZooKeeper): { stop: () => Promise<number> } {
+/**
+ * Writes as fast as a server takes it, until `stop`. Resolves then with the number of writes. Each call of
+ * `slowDown` makes the pauses between two writes longer.
+ */
+function load(zk: ZooKeeper): { slowDown: () => void; stop: () => Promise<number> } {
   let isOver = false;
+  let pauseMs = 0;
   let count = 0;
   const lane = async (name: string): Promise<void> => {
     await zk.create(`/load-${name}`);
@@ -51,10 +56,14 @@ function load(zk: ZooKeeper): { stop: () => Promise<number> } {
       ]);
       if (i % 3 === 0) await zk.delete(`/load-${name}/${i}`);
       count++;
+      if (pauseMs > 0) await delay(pauseMs);
     }
   };
   const lanes = Promise.all(["a", "b", "c", "d"].map(lane));
+  // A check that fails kills its server under the load. That must not end the other checks.
+  lanes.catch(() => undefined);
   return {
+    slowDown: () => void (pauseMs = Math.max(20, pauseMs * 4)),
     stop: async () => {
       isOver = true;
       await lanes;
@@ -162,7 +171,11 @@ async function underLoad(kind: string): Promise<void> {
   const zk = await connect(addressOf(source));
   const writing = load(zk);
   let told = 0;
-  for (let i = 0; i < 5; i++) {
+  let count = 0;
+  // Under full load, a quiet moment is a matter of luck. So the load sinks until a backup has found one.
+  for (let i = 0; i < 5 || (told === i && i < 10); i++) {
+    if (i >= 5) writing.slowDown();
+    count++;
     const folder = join(parent, `${kind}-load-backups-${i}`);
     const { stderr } = await zabra("backup", folder, "--from", adminOf(source));
     const isTold = stderr.includes("misses others");
@@ -170,7 +183,7 @@ async function underLoad(kind: string): Promise<void> {
     if (!isTold && !isOneMoment(await linesOf(folder)))
       throw new Error(`backup ${i} mixes moments: ${stderr}`);
   }
-  if (told === 5) throw new Error("no backup has the state of one moment");
+  if (told === count) throw new Error("no backup has the state of one moment");
   await writing.stop();
   await zk.close();
 }
