@@ -61,6 +61,10 @@ async function main(): Promise<number> {
       const { runTool } = await import("./tools/runTool.ts");
       return runTool(command.name, command.words);
     }
+    case "observe": {
+      const { runObserve } = await import("./tools/observe/runObserve.ts");
+      return runObserve(command.words);
+    }
     case "status": {
       const { runStatus } = await import("./shell/cli/status.ts");
       return runStatus(command, process.stdout, process.stderr);

@@ -24,6 +24,8 @@ export const ExitCode = {
   TXNLOG_WRITE_FAILED: 20,
   /** Zabra's own code: data on disk is damaged or missing. A start would lose acknowledged writes. */
   DATA_DAMAGED: 21,
+  /** Zabra's own code: `zabra observe` has found that its tree is not the ensemble's. */
+  TREES_DIFFER: 22,
   /** A second SIGINT arrived while the server was stopping (128 + 2). */
   INTERRUPTED_TWICE: 130,
   /** A second SIGTERM arrived while the server was stopping (128 + 15). */

@@ -58,7 +58,13 @@ function NowFacts(): JSX.Element | null {
           </div>
         ))}
       </dl>
-      {told.members.length > 1 && (
+      {told.guest !== undefined && (
+        <p class="charts-note faint">
+          Writes and sessions are those of the whole ensemble. Reads, latency, connections, watches and the
+          disk are this observer's own.
+        </p>
+      )}
+      {told.guest === undefined && told.members.length > 1 && (
         <p class="charts-note faint">
           Connections, watches and requests are those of member {told.id}. The others have their own.
         </p>

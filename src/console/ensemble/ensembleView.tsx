@@ -73,10 +73,11 @@ function timeOf({ title, isOpen }: Told, now: number): string {
 }
 
 /** Says how things are while nothing happens. */
-function calmSentence({ role, members, epoch }: ShownServer): string {
+function calmSentence({ role, members, epoch, guest }: ShownServer): string {
   const leader = members.find((member) => member.role === "leader");
   if (epoch === undefined) return "This server is loading its data.";
-  const hint = "Change a znode, and watch the write pass here.";
+  const hint =
+    guest === undefined ? "Change a znode, and watch the write pass here." : "Its next write passes here.";
   if (leader?.silentMs !== undefined) return `Member ${leader.id} leads epoch ${epoch}, and is silent.`;
   if (leader !== undefined) return `Member ${leader.id} leads epoch ${epoch}. ${hint}`;
   if (role === "looking" || role === "read-only") return "This member has no leader.";

@@ -1,4 +1,4 @@
-import type { Member, TxnEvent, TxnStep, TxnType } from "../../core/stats/feedForm.ts";
+import type { Member, TxnEvent, TxnType } from "../../core/stats/feedForm.ts";
 import { nameText } from "../nameText.ts";
 import { inWords, quorumOf, votersOf, type Mark, type Scene, type Story } from "./scene.ts";
 
@@ -47,7 +47,8 @@ export function writeStory(
 }
 
 function isCommitted({ steps }: TxnEvent): boolean {
-  return steps.some(({ step }) => step === "commit");
+  // An observer knows no steps, and hears of committed transactions alone.
+  return steps.length === 0 || steps.some(({ step }) => step === "commit");
 }
 
 class WriteTeller {
@@ -138,6 +139,10 @@ class WriteTeller {
 
   /** Each ack up to the majority is a scene of its own. The others change nothing. */
   #acks(): void {
+    if (this.#txn.steps.length === 0) {
+      const sentence = "A majority has it on disk. An observer does not hear who was first, nor when.";
+      return this.#add({ chapter: "Ack", sentence, tally: this.#tally(quorumOf(this.#voters.length)) });
+    }
     const acks = this.#txn.steps.filter(({ step, id }) => step === "ack" && this.#voters.includes(id));
     for (const [before, { id, afterMs }] of acks.slice(0, quorumOf(this.#voters.length)).entries()) {
       this.#marks.set(id, { entry: "synced" });
@@ -171,8 +176,8 @@ class WriteTeller {
   }
 
   #end(): void {
+    if (!isCommitted(this.#txn)) return;
     const commit = this.#txn.steps.find(({ step }) => step === "commit");
-    if (commit === undefined) return;
     this.#markAll(this.#present, "committed");
     const tally = this.#isAlone ? null : this.#tally(quorumOf(this.#voters.length));
     this.#add({
@@ -186,20 +191,20 @@ class WriteTeller {
         return { from: this.#leader, to, kind: "commit", label };
       }),
       tally,
-      afterMs: commit.afterMs,
+      afterMs: commit?.afterMs ?? null,
     });
     const label = this.#txn.type === "error" ? "refused" : "done";
     this.#add({
       chapter: "Reply",
-      sentence: this.#replySentence(commit),
+      sentence: this.#replySentence(commit?.afterMs ?? 0),
       messages: this.via === null ? [] : [{ from: this.via, to: "client", kind: "reply", label }],
     });
   }
 
-  #replySentence(commit: TxnStep): string {
+  #replySentence(commitMs: number): string {
     const who = this.via === null ? "Its own member" : this.#isAlone ? "The server" : `Member ${this.via}`;
     const late = this.#txn.steps.filter(
-      ({ step, id, afterMs }) => step === "ack" && afterMs > commit.afterMs && this.#voters.includes(id),
+      ({ step, id, afterMs }) => step === "ack" && afterMs > commitMs && this.#voters.includes(id),
     );
     const answer = `${who} tells the client ${this.#txn.type === "error" ? "why not" : "that it is done"}.`;
     return late.length === 0 ? answer : `${answer} The slower disk of member ${late[0].id} held nobody up.`;

@@ -5,6 +5,7 @@ import { hrefOf, route } from "../pageRoute.ts";
 import { views, type View } from "../viewTable.ts";
 import { connection } from "../pageSession.ts";
 import { ConnectionNote } from "./connectionNote.tsx";
+import { GuestNote } from "./guestNote.tsx";
 import { LoginButton } from "./loginButton.tsx";
 import { ThemeButton } from "./themeButton.tsx";
 
@@ -22,6 +23,7 @@ export function ConsoleFrame(): JSX.Element {
         </div>
       </header>
       <ConnectionNote />
+      <GuestNote />
       <main class="frame-main" key={view.name}>
         <view.Body />
       </main>

@@ -113,6 +113,7 @@ function TxnRow({ txn }: { readonly txn: TxnEvent }): JSX.Element {
             {step === "ack" && ` ${id}`}
           </span>
         ))}
+        {steps.length === 0 && <span class="faint">an observer knows no times</span>}
         <span class="transactions-time">{commit === undefined ? "–" : shortMs(commit.afterMs)}</span>
       </span>
     </div>

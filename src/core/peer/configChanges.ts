@@ -47,8 +47,10 @@ export class ConfigChanges {
 
   /** Records a configuration that was proposed or that the leader has. */
   see(config: QuorumConfig): void {
-    if (!this.#config.isChangeable) return this.#misfits.leaderHas(config, this.#config.committed);
-    this.#config.see(config);
+    const { guest } = this.#history.data;
+    if (guest !== null) this.#config.replace(guest.membersBy(config));
+    else if (this.#config.isChangeable) this.#config.see(config);
+    else return this.#misfits.leaderHas(config, this.#config.committed);
     this.#election.configured(this.#config.forElection);
   }
 

@@ -145,7 +145,9 @@ export class MasterFinder {
     const delayMs = Math.floor(this.#random() * observerReconnectDelayMs);
     const leader: Choice = { sid: leaderSid, port: "quorum", delayMs };
     const callsSinceRound = this.#vainCalls - committed.votingMembers.size;
-    const isLeadersTurn = callsSinceRound >= 0 && callsSinceRound % 2 === 0;
+    // No quorum ever needs a guest.
+    const isGuest = this.#parts.history.data.guest !== null;
+    const isLeadersTurn = !isGuest && callsSinceRound >= 0 && callsSinceRound % 2 === 0;
     if (!hasObserverMasters || lastSeen.votingMembers.has(sid) || isLeadersTurn) return leader;
     const master = this.#masters.next(committed);
     if (master === null) return leader;

@@ -1,3 +1,4 @@
+import type { QuorumConfig } from "../quorum/quorumConfig.ts";
 import type { RestoredState } from "../server/upkeep/restoredState.ts";
 import type { TreeLoader } from "../server/upkeep/treeLoader.ts";
 import type { SessionTimeouts } from "../sessions/sessionTimeouts.ts";
@@ -25,6 +26,17 @@ export function keepCommitted(
   return (zxid, bytes, start, end) => committedLog.add({ zxid, data: keep(bytes.subarray(start, end)) });
 }
 
+/**
+ * Makes a server a guest of its ensemble: an observer that no list of members names. A guest judges digests
+ * by itself, so a tree in doubt costs no snapshot.
+ */
+export interface GuestWitness {
+  /** A transaction is applied to the tree. `isExact`: the tree has no part of a later one. */
+  applied(proposed: Proposed, isExact: boolean): void;
+  /** Returns the list of members to go by, given one of the ensemble. Its version is 0: no voter adopts it. */
+  membersBy(config: QuorumConfig): QuorumConfig;
+}
+
 /** The data of a member that outlives its roles and elections. */
 export class PeerData {
   tree: Tree;
@@ -39,6 +51,8 @@ export class PeerData {
   damage: ZabraError | null = null;
   /** When this member has repaired itself so far (`readRepairs`). */
   repairsMs: readonly number[] = [];
+  /** Null unless this server is a guest. */
+  guest: GuestWitness | null = null;
 
   /** @param loader Already adds what it loads to `committedLog` (`keepCommitted`). */
   constructor(
@@ -81,24 +95,27 @@ export class PeerData {
 
   /** Whether the tree differed from the last digest in the log when it was last read, or is lost. */
   get isInDoubt(): boolean {
-    return this.damage !== null || !this.loader.fitsDigest;
+    return this.damage !== null || (this.guest === null && !this.loader.fitsDigest);
   }
 
   /**
    * Applies a logged transaction while no client is served. `isExact`: the tree must fit the digest in the
    * transaction.
    */
-  apply({ zxid, data }: Proposed, isExact = true): void {
+  apply(proposed: Proposed, isExact = true): void {
+    const { zxid, data } = proposed;
     if (zxid <= this.lastZxid) return;
     this.loader.comparesDigests = isExact;
     this.loader.txn(data, 0, data.length);
     this.loader.comparesDigests = true;
     this.lastZxid = zxid;
+    this.guest?.applied(proposed, isExact);
   }
 
   /** Records a transaction that a `ZooKeeperServer` has applied. */
   committed(proposed: Proposed): void {
     this.committedLog.add(proposed);
     this.lastZxid = proposed.zxid;
+    if (this.guest !== null) this.guest.applied(proposed, true);
   }
 }

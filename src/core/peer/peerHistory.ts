@@ -204,9 +204,10 @@ export class PeerHistory implements LearnerHistory, LeaderHistory {
 
   /**
    * Writes /zookeeper/config. Each server does that by itself, outside the log
-   * (ZKDatabase.initConfigInZKDatabase).
+   * (ZKDatabase.initConfigInZKDatabase). A guest keeps the leader's, which does not name it.
    */
   writeConfigNode(): void {
+    if (this.data.guest !== null) return;
     const { text, version } = this.#config.committed;
     const bytes = new JuteWriter(text.length);
     bytes.writeText(text);

@@ -71,6 +71,11 @@ export class StoredConfigs {
     this.#files.saveProposed(config);
   }
 
+  /** Takes another list of members, without storing it. Only a guest does so: its vote never counts. */
+  replace(config: QuorumConfig): void {
+    this.#committed = this.#lastSeen = config;
+  }
+
   /** Stores a committed configuration. Returns whether its members differ from those of the last one. */
   commit(config: QuorumConfig): boolean {
     const before = this.#committed;

@@ -54,6 +54,11 @@ export interface ServerOptions {
   readonly enableEagerAclCheck?: boolean;
   /** Whether members of an ensemble answer each read as if a sync came before it. Missing means no. */
   readonly linearizableReads?: boolean;
+  /**
+   * Whether this observer is a guest, which takes nothing of its clients to the ensemble but syncs. It needs
+   * local sessions. Missing means no.
+   */
+  readonly isGuest?: boolean;
   /** The audit log. Null or missing if it is off. */
   readonly auditLog?: AuditLog | null;
   /** Who listens to the server. Missing if nobody ever does. */

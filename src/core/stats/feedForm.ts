@@ -210,6 +210,17 @@ export interface ServerEvent {
   readonly search?: LeaderSearch;
   /** What else is not as it should be, in words for people. */
   readonly concerns: readonly string[];
+  /** Present if `zabra observe` runs this server. */
+  readonly guest?: GuestProof;
+}
+
+/** What an observer beside an ensemble has compared. */
+export interface GuestProof {
+  readonly by: "digests" | "reads";
+  /** Transactions after which its tree had the leader's digest, and znodes that were equal to a voter's. */
+  readonly compared: number;
+  /** Ids of the voters, one list for each tree that they have. Empty unless they differ among themselves. */
+  readonly voterGroups: readonly (readonly number[])[];
 }
 
 /** How a member without a leader is in touch with the others. */
@@ -233,7 +244,7 @@ export type MemberRole = "leader" | "follower" | "observer" | "looking";
 /** A member as one of them sees it. The leader sees the whole, the others only themselves and the leader. */
 export interface Member {
   readonly id: number;
-  /** Where it speaks to the other members: `host:port`. */
+  /** Where it speaks to the other members: `host:port`. Empty for a guest, which has no such port. */
   readonly address: string;
   readonly clientAddress?: string;
   readonly consoleUrl?: string;
@@ -304,6 +315,7 @@ export interface TxnEvent {
   readonly via?: number;
   /** Size of the transaction. */
   readonly bytes: number;
+  /** Empty if this server is an observer, which hears of a transaction when all its steps are over. */
   readonly steps: readonly TxnStep[];
 }
 

@@ -85,6 +85,8 @@ async function run(
   source.clock.enter();
   // As in Apache, this refusal has the status 200.
   if (command === undefined) return refuse(200, `Unknown command: ${name}`);
+  if (source.guest !== undefined && (command === restore || command === shedConnections))
+    return refuse(403, "zabra observe only looks on; send this command to a member");
   const isReady = (): boolean => "always" in command || servingView(source) !== null;
   // DIFFERS: Apache answers with 200, so that a script takes the error text for a backup.
   const notServingStatus = isAction(command) ? 503 : 200;

@@ -21,7 +21,7 @@ Examples:
 Variables: LOG_LEVEL, ZABRA_LOG_FORMAT, and the -D options in SERVER_JVMFLAGS and JVMFLAGS. java.env beside
 zoo.cfg is read, too.
 Exit codes: 0 stopped, 1 error, 2 bad arguments or configuration, 3 data folder, 10 snapshot,
-14 election port, 20 transaction log cannot be written, 21 damaged data.`;
+14 election port, 20 transaction log cannot be written, 21 damaged data, 22 observe has found a difference.`;
 
 /** Parses the arguments with commander. Help, version and errors are printed here and give `exit`. */
 export function parseWithOptions(words: readonly string[], defines: readonly string[]): Command {
@@ -74,6 +74,9 @@ function createParser(defines: readonly string[], found: (command: Command) => v
     .argument("<zoo.cfg>", "the configuration that the server was started with")
     .action((file: string) => found({ kind: "status", file, defines }));
   // These read their options themselves, and parseCommand gives them their words before it comes here.
+  parser
+    .command("observe")
+    .description("follow a running ensemble without a change there, and compare trees");
   for (const [name, help] of Object.entries(toolHelp)) parser.command(name).description(help);
   parser
     .command("version")

@@ -132,7 +132,7 @@ function urlOfConsole(port: number): string {
 }
 
 /** Returns the system's error code for listening on a port, or null if that works. */
-async function refusalOf(port: number, host: string): Promise<string | null> {
+export async function refusalOf(port: number, host: string): Promise<string | null> {
   const server = createServer().listen(port, host);
   try {
     await once(server, "listening");
@@ -145,7 +145,7 @@ async function refusalOf(port: number, host: string): Promise<string | null> {
 }
 
 /** Returns the arguments that make the executable start this program. None if it contains the program. */
-function programWords(): string[] {
+export function programWords(): string[] {
   const script = process.argv[1];
   return script === process.execPath ? [] : [script];
 }

@@ -11,6 +11,8 @@ export interface ConfigInput {
   readonly args?: readonly string[] | undefined;
   /** Keys of an embedding program, written as in zoo.cfg. They override the friendly defaults. */
   readonly keys?: Readonly<Record<string, string>> | undefined;
+  /** Keys that a command has put together. They take the place of `keys`. */
+  readonly entries?: readonly ConfigEntry[] | undefined;
   /** Options of the command line or of `startServer`. They override everything else. */
   readonly overrides?: ConfigOverrides | undefined;
   /** Options `-Dname=value` of the command line. */
@@ -39,7 +41,9 @@ export interface Written {
 }
 
 /** Reads the keys from the file, the positional arguments or an embedding program. */
-export function writtenEntries(input: Pick<ConfigInput, "file" | "args" | "keys" | "env">): Written {
+export function writtenEntries(
+  input: Pick<ConfigInput, "file" | "args" | "keys" | "entries" | "env">,
+): Written {
   if (input.file !== undefined) return readFile(input.file, input.env ?? {});
   const entries =
     input.args === undefined
@@ -49,7 +53,7 @@ export function writtenEntries(input: Pick<ConfigInput, "file" | "args" | "keys"
           origin: "config of startServer",
         }))
       : argumentEntries(input.args);
-  return { entries, warnings: [], initialConfig: null, literal: new Map() };
+  return { entries: input.entries ?? entries, warnings: [], initialConfig: null, literal: new Map() };
 }
 
 function readFile(file: string, env: Environment): Written {

@@ -145,7 +145,9 @@ export class FeedHub {
     // A page that hears nothing for some seconds knows that it shows the past.
     if (this.#ticks % ticksPerSecond === 0 || events.some(({ kind }) => kind === "role"))
       events.push(this.#picture());
-    const txns = this.#txns.take();
+    const taken = this.#txns.take();
+    // The times of an observer are those of one packet on its way through it.
+    const txns = machines.peer?.isParticipant === false ? taken.map((txn) => ({ ...txn, steps: [] })) : taken;
     for (const page of this.#pages) page.tell(events, txns);
   }
 

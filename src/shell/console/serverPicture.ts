@@ -46,6 +46,7 @@ export function serverPicture(source: OperationsSource, version: string): Server
         ? [alone]
         : membersOf(source, machines.peer?.config ?? ensemble.config, { id, role, ...common }, search),
     ...(search === null ? {} : { search }),
+    ...(source.guest === undefined ? {} : { guest: source.guest.proof }),
     concerns: reasons.filter((_, i) => !toldElsewhere.has(codes[i])),
   };
 }
@@ -64,7 +65,7 @@ function membersOf(
     const consoleUrl = urls.length === servers.length ? urls[index] : undefined;
     return {
       id: Number(server.sid),
-      address: `${host}:${quorumPort}`,
+      address: source.guest !== undefined && Number(server.sid) === own.id ? "" : `${host}:${quorumPort}`,
       ...(clientAddress === null ? {} : { clientAddress }),
       ...(consoleUrl === undefined ? {} : { consoleUrl }),
       ...(server.isParticipant ? {} : { isObserver: true }),

@@ -3,6 +3,7 @@ import type { ServerView } from "../../core/stats/serverView.ts";
 import type { TraceMask } from "../../core/stats/traceMask.ts";
 import type { LiveData } from "../disk/liveData.ts";
 import type { ClientDoor } from "../net/clientDoor.ts";
+import type { Guest } from "../quorum/guest.ts";
 import type { MemberLog } from "../quorum/memberLog.ts";
 import type { HealthSources } from "../views/healthAnswer.ts";
 import type { ServerContext } from "../running/serverContext.ts";
@@ -24,4 +25,6 @@ export interface OperationsSource extends ServerContext {
   readonly memberLog: MemberLog;
   /** Snapshot and restore while the server runs. */
   readonly liveData: LiveData;
+  /** Missing unless `zabra observe` runs this server. */
+  readonly guest?: Pick<Guest, "proof"> | undefined;
 }

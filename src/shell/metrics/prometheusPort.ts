@@ -17,7 +17,7 @@ import { GcTimes } from "./processMetrics.ts";
 /**
  * Interval in which the quantiles forget old values. Five of them are the ten minutes that Apache's cover.
  */
-const ageMs = 120_000;
+export const ageMs = 120_000;
 
 /** Longest silence of a connection. Prometheus usually asks each 15 or 60 seconds, on the same connection. */
 const idleMs = 120_000;
@@ -41,16 +41,7 @@ export async function openMetrics(source: OperationsSource): Promise<MetricsPort
   if (config.metrics === null) return null;
   const gc = config.metrics.exportJvmInfo ? new GcTimes() : null;
   const routes = new HttpRoutes(log);
-  const shown: ScrapeSource = {
-    view: () => source.view(),
-    metrics: () => machines.metrics,
-    health: () => readiness(source.health()),
-    certificateEnds: () => source.health().certificateEnds(),
-    repairCount: () => machines.peer?.repairCount ?? null,
-    gc,
-  };
-  for (const method of ["GET", "POST"] as const)
-    routes.on(method, "/metrics", (exchange) => answer(exchange, shown));
+  addMetricsRoute(routes, source, gc);
   const tries = config.metrics.ports.map((port) => openPort(port, routes, source));
   const open = (await Promise.all(tries)).filter((port) => port !== null);
   if (open.length === 0) return null;
@@ -65,6 +56,22 @@ export async function openMetrics(source: OperationsSource): Promise<MetricsPort
       await Promise.all(open.map((port) => port.close()));
     },
   };
+}
+
+/** Answers `/metrics`. Without `gc`, the figures of the process are left out. */
+export function addMetricsRoute(routes: HttpRoutes, source: OperationsSource, gc: GcTimes | null): void {
+  const { machines } = source;
+  const shown: ScrapeSource = {
+    view: () => source.view(),
+    metrics: () => machines.metrics,
+    health: () => readiness(source.health()),
+    certificateEnds: () => source.health().certificateEnds(),
+    repairCount: () => machines.peer?.repairCount ?? null,
+    comparedCount: () => source.guest?.proof.compared ?? null,
+    gc,
+  };
+  for (const method of ["GET", "POST"] as const)
+    routes.on(method, "/metrics", (exchange) => answer(exchange, shown));
 }
 
 async function openPort(

@@ -87,9 +87,9 @@ export class LeaderConnection implements MasterLink {
   }
 
   #onProved(socket: Socket, learner: Learner): void {
-    const { juteLengthMax, metrics } = this.#options;
+    const { juteLengthMax, metrics, guest } = this.#options;
     const { peer } = this.#member;
-    this.#socket = new PacketSocket(socket, readableBytesMax(juteLengthMax), {
+    this.#socket = new PacketSocket(guest?.stream(socket) ?? socket, readableBytesMax(juteLengthMax), {
       enter: () => this.#host.enter(),
       heard: () => learner.heardFromLeader(),
       isFull: () => learner.isFull,

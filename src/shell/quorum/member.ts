@@ -74,7 +74,7 @@ export class Member implements MemberInputs, ElectionNetwork, ElectionConnection
     const ports = {
       disk: this.#disk,
       network: this,
-      master: this.#leader,
+      master: options.guest?.link(this.#leader) ?? this.#leader,
       learners: this.#learners,
       door: this,
       configFiles: filesOf(options, host.log),
@@ -96,7 +96,8 @@ export class Member implements MemberInputs, ElectionNetwork, ElectionConnection
   /** Binds the election port, then starts looking for a leader. Rejects if the port stays taken. */
   async start(): Promise<void> {
     try {
-      await this.#election.listen();
+      // A guest has the highest id, so nobody calls it.
+      if (this.#options.guest === undefined) await this.#election.listen();
     } catch (error) {
       throw electionRefusal(this.#options.electionPort, error);
     }
@@ -153,6 +154,7 @@ export class Member implements MemberInputs, ElectionNetwork, ElectionConnection
 
   heard(sid: bigint, notification: Notification): void {
     this.#host.memberLog.voted(sid, notification);
+    this.#options.guest?.heard(sid, notification);
     this.input(() => this.peer.heard(sid, notification));
   }
 

@@ -7,6 +7,7 @@ import type { EnsembleConfig } from "../config/serverConfig.ts";
 import type { FileReserve } from "../limits/fileReserve.ts";
 import type { Log } from "../log/log.ts";
 import type { WantedPort } from "../net/listenRefusal.ts";
+import type { Guest } from "./guest.ts";
 import type { MemberLog } from "./memberLog.ts";
 import type { PeerTransport } from "./peerTransport.ts";
 import type { TakeRestore } from "./restoreReceiver.ts";
@@ -46,6 +47,8 @@ export interface MemberOptions {
   /** Folder of the snapshots and the epoch files. */
   readonly folder: string;
   readonly snapshotSizeFactor: number;
+  /** Missing for a member. */
+  readonly guest?: Guest | undefined;
 }
 
 /** A member as its connections see it: they deliver their inputs to its `QuorumPeer`. */

@@ -10,6 +10,7 @@ import { electionClaims } from "../config/configuredPorts.ts";
 import type { EnsembleConfig } from "../config/serverConfig.ts";
 import type { LoadedData } from "../disk/loadData.ts";
 import type { ServerContext } from "../running/serverContext.ts";
+import type { Guest } from "./guest.ts";
 import { Member } from "./member.ts";
 import type { MemberHost } from "./memberHost.ts";
 import { olderListWarning } from "./olderList.ts";
@@ -23,16 +24,19 @@ export interface MemberParts {
   /** Where the epochs are. Null if all data is kept in memory. */
   readonly fileSystem: FileSystem | null;
   readonly loaded: LoadedData;
+  /** Missing for a member. */
+  readonly guest?: Guest | undefined;
 }
 
 /** Creates a member from the loaded data; call its `start` next. `host` returns its callbacks. */
 export async function openMember(
-  { config, files, log }: ServerContext,
-  { ensemble, transport, storage, fileSystem, loaded }: MemberParts,
+  context: ServerContext,
+  { ensemble, transport, storage, fileSystem, loaded, guest }: MemberParts,
   host: (data: PeerData) => MemberHost,
 ): Promise<Member> {
   if (!(storage instanceof Storage) || fileSystem === null)
     throw new Error("a member of an ensemble needs a disk");
+  const { config, files, log } = context;
   const { disk, limits, sessions } = config;
   const { tree, timeouts, committedLog, loader, lastZxid, metrics, damage } = loaded;
   const folder = join(disk.dataDir, "version-2");
@@ -41,15 +45,16 @@ export async function openMember(
   const epochs = await (damage === null
     ? loadEpochs(fileSystem, folder, lastZxid)
     : admitDamage(fileSystem, folder, damage));
-  const warning = olderListWarning(ensemble, disk.dataDir, tree);
+  const warning = guest === undefined ? olderListWarning(ensemble, disk.dataDir, tree) : null;
   if (warning !== null) log.warn(warning);
   const data = new PeerData(tree, timeouts, committedLog, loader, epochs, lastZxid);
   data.repairsMs = await readRepairs(fileSystem, folder);
+  data.guest = guest ?? null;
   if (damage !== null) data.lose(damage);
   // Like Apache, keeps a copy of zoo.cfg, because reconfigurations change the file.
   if (ensemble.reconfigEnabled && ensemble.isStatic && ensemble.configFile !== null)
     backUpConfig(ensemble.configFile, log);
-  return new Member(
+  const member = new Member(
     {
       ensemble,
       electionPort: electionClaims(config)[0],
@@ -61,11 +66,14 @@ export async function openMember(
       metrics,
       folder,
       snapshotSizeFactor: disk.snapshotSizeFactor,
+      guest,
     },
     data,
     { storage, fileSystem },
     host(data),
   );
+  guest?.opened({ context, data, member, transport });
+  return member;
 }
 
 /** Whether the others can have a leader without this member. An oracle lets one of two voters lead alone. */

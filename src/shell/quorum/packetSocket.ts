@@ -1,4 +1,4 @@
-import type { Socket } from "node:net";
+import type { Duplex } from "node:stream";
 import { isOutdone, PacketSplitter } from "../../../protocol/quorumPackets.ts";
 import { JuteError } from "../../../protocol/jute/juteError.ts";
 import { JuteReader } from "../../../protocol/jute/reader.ts";
@@ -6,6 +6,12 @@ import { QuorumPacket } from "../../../protocol/records/quorum.ts";
 import { SnapshotPieces } from "./snapshotPieces.ts";
 import type { JuteWriter } from "../../../protocol/jute/writer.ts";
 import { setTimeout, steadyMs } from "../../node/realTime.ts";
+
+/** A socket, or a stream in front of one. */
+export interface PacketStream extends Duplex {
+  setNoDelay(isOn: boolean): unknown;
+  setKeepAlive(isOn: boolean, afterMs: number): unknown;
+}
 
 /** Callbacks of a connection between learner and leader. */
 export interface PacketSocketHost {
@@ -48,7 +54,7 @@ const none = new Uint8Array(0);
 
 /** One end of the connection between a learner and its leader. */
 export class PacketSocket {
-  readonly #socket: Socket;
+  readonly #socket: PacketStream;
   #host: PacketSocketHost;
   readonly #splitter: PacketSplitter;
   readonly #reader: JuteReader;
@@ -58,7 +64,7 @@ export class PacketSocket {
   #closingMs = 0;
 
   /** @param dataBytesMax Longest data of one packet. */
-  constructor(socket: Socket, dataBytesMax: number, host: PacketSocketHost) {
+  constructor(socket: PacketStream, dataBytesMax: number, host: PacketSocketHost) {
     this.#socket = socket;
     this.#host = host;
     this.#reader = new JuteReader(none, 0, 0, dataBytesMax);

@@ -19,7 +19,10 @@ const outboundBytesMax = 64 * 1024 * 1024;
 /** Returns the options of the core, taken from the configuration. */
 export function coreOptions(
   config: ServerConfig,
-  auth: Pick<ServerOptions, "access" | "enforcement" | "sasl" | "auditLog" | "traceMask" | "taps">,
+  auth: Pick<
+    ServerOptions,
+    "access" | "enforcement" | "sasl" | "auditLog" | "traceMask" | "taps" | "isGuest"
+  >,
 ): ServerOptions {
   const { sessions, limits, throttle, tree, containers, network } = config;
   const { requests, connections } = throttle;

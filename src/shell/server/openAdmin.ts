@@ -6,6 +6,7 @@ import { HttpPort } from "../http/httpPort.ts";
 import { HttpRoutes } from "../http/httpRoutes.ts";
 import type { OperationsSource } from "../http/operationsSource.ts";
 import type { Log } from "../log/log.ts";
+import { addMetricsRoute } from "../metrics/prometheusPort.ts";
 import { listenRefusal } from "../net/listenRefusal.ts";
 import { isAdminPortClaimed } from "../net/portClashes.ts";
 import { hostAndPort } from "../running/serverAddress.ts";
@@ -65,6 +66,7 @@ function makePort(admin: AdminConfig, source: OperationsSource): HttpPort | null
   addHealthRoutes(routes, source);
   const gate = new Gate(source, admin.openToAnyone);
   addCommandRoutes(routes, admin, source, gate);
+  if (source.guest !== undefined) addMetricsRoute(routes, source, null);
   if (admin.console) addPageRoutes(routes, consolePath(admin), admin.consoles);
   const tls = makeTls(admin, log);
   if (tls === undefined) return null;

@@ -25,6 +25,7 @@ import type { ServerAddress } from "../running/serverAddress.ts";
 import { TurnEnd } from "../running/turnEnd.ts";
 import { PauseMonitor } from "../running/pauseMonitor.ts";
 import { MemberLog } from "../quorum/memberLog.ts";
+import type { Guest } from "../quorum/guest.ts";
 import type { Member } from "../quorum/member.ts";
 import type { PeerTransport } from "../quorum/peerTransport.ts";
 import type { HealthSources } from "../views/healthAnswer.ts";
@@ -44,6 +45,8 @@ export interface RunHooks {
   readonly ownsProcess?: boolean;
   /** Only a test server (src/testing) has them. */
   readonly seams?: TestSeams;
+  /** Only `zabra observe` has one. */
+  readonly guest?: Guest;
 }
 
 /** A server in this process. Connects the core with disk, clients and, in an ensemble, other servers. */
@@ -75,6 +78,7 @@ export class Server {
   /** Null if the audit log is off. */
   #audit: ServerAudit | null = null;
   readonly #seams: TestSeams | undefined;
+  readonly #guest: Guest | undefined;
   readonly #data: RunningData;
   /** Loads the data during the start; null before and after. */
   #loader: TreeLoader | null = null;
@@ -83,9 +87,10 @@ export class Server {
   constructor(
     config: ServerConfig,
     durable: DurableDisk | null,
-    { log, ownsProcess = false, seams }: RunHooks,
+    { log, ownsProcess = false, seams, guest }: RunHooks,
   ) {
     this.#seams = seams;
+    this.#guest = guest;
     this.#clock = seams?.clock ?? new ServerClock();
     this.#config = config;
     this.#log = log = serverLog(log, config.ensemble?.sid ?? null, this.#machines);
@@ -137,6 +142,7 @@ export class Server {
       clients: this.#clients,
       ...this.#toldToConsole,
       liveData: this.#data,
+      guest,
     });
     seams?.opened({ context: this.#context, admit: (accepted) => this.#clients.accept(accepted) });
   }
@@ -210,6 +216,7 @@ export class Server {
       const options = coreOptions(this.#config, {
         ...authSetup(this.#config, this.#clients.kerberos?.begin),
         auditLog: this.#audit,
+        isGuest: this.#guest !== undefined,
         taps: this.#toldToConsole.taps,
         traceMask: () => (this.#log.level === "trace" ? this.#clients.traceMask.value : 0n),
       });
@@ -297,7 +304,8 @@ export class Server {
     const { storage, fileSystem } = this.#disk;
     // The loaded tree may be replaced, and must not stay in memory then.
     const { metrics } = loaded;
-    return openMember(this.#context, { ensemble, transport, storage, fileSystem, loaded }, (data) => ({
+    const parts = { ensemble, transport, storage, fileSystem, loaded, guest: this.#guest };
+    return openMember(this.#context, parts, (data) => ({
       log: this.#log,
       memberLog: this.#toldToConsole.memberLog,
       clock: this.#clock,

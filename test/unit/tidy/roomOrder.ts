@@ -68,6 +68,7 @@ export const roomOrder: readonly string[] = [
   "src/tools/backup",
   "src/tools/doctor",
   "src/tools/shell",
+  "src/tools/observe",
   "src/tools/runTool.ts",
   "src/tools/toolMain.ts",
 

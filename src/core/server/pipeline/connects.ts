@@ -134,7 +134,11 @@ export class Connects {
    * before the password is checked.
    */
   #reopen(connection: ClientConnection, sessionId: bigint, password: Uint8Array | null): void {
-    if (this.#server.role.kind === "readOnly" && this.#server.timeouts.has(sessionId))
+    const { role, options, timeouts } = this.#server;
+    const isGuest = options.isGuest === true;
+    // A guest may not have heard of a session yet, and must not call it expired.
+    const isOfOthers = isGuest && Number(BigInt.asUintN(8, sessionId >> 56n)) !== options.sessionServerId;
+    if (isOfOthers || (role.kind === "readOnly" && timeouts.has(sessionId)))
       return this.#server.connections.close(
         connection,
         "a session of the ensemble, and the server is read-only",
@@ -144,10 +148,10 @@ export class Connects {
     if (session !== undefined && session.connection !== null)
       this.#server.connections.close(session.connection, "client reconnected");
     if (!passwordFits(password, sessionPassword(sessionId))) return this.#server.answers.refuse(connection);
-    if (this.#server.role.kind === "learner" && session?.local !== true) {
+    if (role.kind === "learner" && session?.local !== true && !isGuest) {
       connection.sessionId = sessionId;
       this.#revalidations.set(sessionId, connection);
-      return this.#server.role.leader.revalidate(sessionId, connection.sessionTimeoutMs);
+      return role.leader.revalidate(sessionId, connection.sessionTimeoutMs);
     }
     if (session === undefined && this.#server.role.kind === "readOnly" && this.#localRequests === null)
       return this.#adopt(connection, sessionId);

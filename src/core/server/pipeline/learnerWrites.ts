@@ -1,8 +1,9 @@
+import { ErrorCode } from "../../../../protocol/errors.ts";
 import { JuteReader } from "../../../../protocol/jute/reader.ts";
 import { OpCode } from "../../../../protocol/opcodes.ts";
 import { copyOf } from "../../copyBytes.ts";
 import type { DecodedTxn } from "../../writes/txnOp.ts";
-import type { ClientConnection } from "../clients/clientConnection.ts";
+import { HeldRequest, type ClientConnection } from "../clients/clientConnection.ts";
 import type { Commits } from "./commits.ts";
 import type { LeaderLink } from "../role.ts";
 import { Proposal } from "./proposal.ts";
@@ -53,7 +54,11 @@ export class LearnerWrites implements Writes {
     largeBytes: number,
   ): void {
     const { session, sessionId, authIds } = connection;
-    const { account } = this.#server;
+    const { account, options } = this.#server;
+    if (options.isGuest === true && type !== OpCode.sync) {
+      connection.enqueue(HeldRequest.refused(xid, type, receivedMs, largeBytes, ErrorCode.NOTREADONLY));
+      return this.#reads.drain(connection);
+    }
     if (connection.heldCount > 0) this.syncs.sendNow();
     account.asked(connection, xid, type, reader, true);
     const body = reader.readBytes(reader.remaining);

@@ -40,7 +40,8 @@ export class SampledRequests {
     const kind = requestKind(type);
     const isWrite = kind === "write";
     const moved = isWrite ? bodyBytes : Math.max(0, connection.out.length - outBefore);
-    if (type !== OpCode.ping && (isWrite || kind === "read"))
+    // A guest refuses writes, and counts those of the ensemble.
+    if (type !== OpCode.ping && (isWrite ? options.isGuest !== true : kind === "read"))
       traffic.add(connection, paths, isWrite, stoodFor, moved, clock.monotonicMs);
     traffic.end(clock.monotonicMs, traceMask !== 0n);
   }

@@ -29,7 +29,8 @@ export class DigestComparison {
 
   /** Checks the tree after a transaction. Returns false if it differs from the leader's. */
   applied(server: ZooKeeperServer, { header, digest }: DecodedTxn): boolean {
-    const isCompared = digest !== null && server.options.prep.digestEnabled;
+    const { prep, isGuest } = server.options;
+    const isCompared = digest !== null && prep.digestEnabled && isGuest !== true;
     const fits = isCompared ? server.tree.digestSum.is(digest) : null;
     const verdict = this.#doubt.applied(fits, header.type, this.#nowMs());
     if (verdict !== "fits") this.#tellMismatch(server, header.zxid);

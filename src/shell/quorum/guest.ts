@@ -1,0 +1,33 @@
+import type { Socket } from "node:net";
+import type { Notification } from "../../../protocol/records/election.ts";
+import type { GuestWitness, PeerData } from "../../core/peer/peerData.ts";
+import type { MasterLink } from "../../core/peer/peerPorts.ts";
+import type { GuestProof } from "../../core/stats/feedForm.ts";
+import type { ServerContext } from "../running/serverContext.ts";
+import type { MemberInputs } from "./memberHost.ts";
+import type { PacketStream } from "./packetSocket.ts";
+import type { PeerTransport } from "./peerTransport.ts";
+
+/** The server of a guest, once its data is loaded. */
+export interface GuestServer {
+  readonly context: ServerContext;
+  readonly data: PeerData;
+  readonly member: MemberInputs;
+  readonly transport: PeerTransport;
+}
+
+/**
+ * What `zabra observe` (src/tools/observe) puts between a server and its ensemble. Such a server opens no
+ * port for other servers, and refuses the writes of its clients. No key of zoo.cfg makes one.
+ */
+export interface Guest extends GuestWitness {
+  readonly proof: GuestProof;
+  /** Called before the first connection to the ensemble. An error that it throws ends the start. */
+  opened(server: GuestServer): void;
+  /** Returns what the learner gets in place of its link to the leader. */
+  link(link: MasterLink): MasterLink;
+  /** Returns what the packets are read from in place of the leader's socket. */
+  stream(socket: Socket): PacketStream;
+  /** A voter has answered. Called before the election hears it. */
+  heard(sid: bigint, notification: Notification): void;
+}

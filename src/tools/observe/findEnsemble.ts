@@ -1,0 +1,210 @@
+import { once } from "node:events";
+import { connect as connectTcp, isIP } from "node:net";
+import { connect as connectTls } from "node:tls";
+import { connect, type ConnectOptions } from "../../client/node/nodeClient.ts";
+import { tlsSettingsOf } from "../../client/node/tcpLink.ts";
+import type { ZooKeeper } from "../../client/zooKeeper.ts";
+import { QuorumConfig } from "../../core/quorum/quorumConfig.ts";
+import { parseQuorumServer, type QuorumServer } from "../../core/quorum/quorumServer.ts";
+import { asError, errorCode, errorText } from "../../core/thrown.ts";
+import { ZabraError } from "../../core/zabraError.ts";
+import { connectFailure } from "../../shell/net/hostAddresses.ts";
+import type { DialTarget } from "../../shell/quorum/peerTransport.ts";
+import { hostAndPort } from "../../shell/running/serverAddress.ts";
+import { reachedAt } from "./memberList.ts";
+
+/** A running ensemble, as its client ports tell it. */
+export interface FoundEnsemble {
+  /** Such as 3.9.5. */
+  readonly version: string;
+  readonly members: readonly QuorumServer[];
+  /** Client ports that have answered, as `host:port`. That of the leader comes last. */
+  readonly readers: readonly string[];
+  /** Null if no session could be had. */
+  readonly landmarks: Landmarks | null;
+}
+
+/** What tells the history of one ensemble from that of another. */
+export interface Landmarks {
+  /** At least the last transaction that was committed when the search began. */
+  readonly zxid: bigint;
+  /** Some children of the root. */
+  readonly znodes: readonly { readonly path: string; readonly czxid: bigint; readonly ctime: bigint }[];
+}
+
+/** What a server answers to `srvr`. */
+interface Status {
+  readonly address: DialTarget;
+  readonly version: string;
+  readonly mode: string;
+}
+
+const answerMsMax = 4000;
+const answerBytesMax = 1024 * 1024;
+const landmarksMax = 20;
+
+/** Returns the error for something that is not possible. Its exit code is 1. */
+export function impossible(reason: string, advice: string): ZabraError {
+  return new ZabraError(reason, advice, { code: "FAILED" });
+}
+
+/**
+ * Asks the client ports for version and members. That costs the ensemble one short session. Rejects with a
+ * `ZabraError` if it cannot be observed.
+ *
+ * @param named Members that the user has named. They replace the list of the servers.
+ */
+export async function findEnsemble(
+  addresses: readonly DialTarget[],
+  named: readonly QuorumServer[],
+  client: ConnectOptions,
+): Promise<FoundEnsemble> {
+  const serving = await askAll(addresses, client);
+  for (const status of serving) checkStatus(status);
+  const { version } = serving[0];
+  const isListed = named.length === 0 && !isBefore(version, [3, 5, 0]);
+  let members = named.length > 0 || isListed ? named : await askEach(addresses, client);
+  let landmarks: Landmarks | null = null;
+  let fault = "none of them has a list in /zookeeper/config";
+  for (const { address } of serving) {
+    if (landmarks !== null && members.length > 0) break;
+    try {
+      const zk = await connect(textOf(address), { ...client, sessionTimeoutMs: 10_000, oneRound: true });
+      try {
+        landmarks = await landmarksOf(zk, address, client);
+        if (isListed) members = await listOf(zk, address);
+      } finally {
+        await zk.close();
+      }
+    } catch (error) {
+      fault = `${textOf(address)}: ${errorText(error)}`;
+    }
+  }
+  if (members.length === 0 && isListed) members = await askEach(addresses, client);
+  if (members.length < (isListed || named.length > 0 ? 1 : 2))
+    throw impossible(
+      isListed
+        ? `the servers do not tell their members (${fault})`
+        : `a server of ${version} tells its own ports alone, by the word conf, and ${members.length} did`,
+      `${isListed ? "" : "write the client ports of all members, or "}name each one, as in --server 1=zk1:2888:3888`,
+    );
+  return { version, members, readers: serving.map(({ address }) => textOf(address)), landmarks };
+}
+
+/** Resolves with the servers that serve, the leader last. Rejects if there is none. */
+async function askAll(addresses: readonly DialTarget[], client: ConnectOptions): Promise<Status[]> {
+  const faults: string[] = [];
+  let isAnyLooking = false;
+  const ask = async (address: DialTarget): Promise<Status[]> => {
+    try {
+      const text = await askWord(address, "srvr", client);
+      const version = /^Zookeeper version: (\d+\.\d+\.\d+)/m.exec(text)?.[1];
+      const mode = /^Mode: (.*)$/m.exec(text)?.[1];
+      if (version !== undefined && mode !== undefined && mode !== "read-only")
+        return [{ address, version, mode }];
+      const isLooking = mode !== undefined || text.includes("not currently serving");
+      isAnyLooking ||= isLooking;
+      faults.push(`${textOf(address)} (${isLooking ? "it has no leader" : "its answer is not ZooKeeper's"})`);
+    } catch (error) {
+      faults.push(`${textOf(address)} (${errorCode(error) || connectFailure(asError(error))})`);
+    }
+    return [];
+  };
+  const serving = (await Promise.all(addresses.map(ask))).flat();
+  if (serving.length > 0)
+    return serving.sort((a, b) => Number(a.mode === "leader") - Number(b.mode === "leader"));
+  throw impossible(
+    `no ensemble answers at ${faults.sort().join(", ")}`,
+    isAnyLooking
+      ? "try again when it has a leader"
+      : "write the client ports of its servers, with --tls if they speak TLS",
+  );
+}
+
+function checkStatus({ address, version, mode }: Status): void {
+  if (mode === "standalone")
+    throw impossible(
+      `the server at ${textOf(address)} runs alone, and takes no observers`,
+      "zabra backup copies its data",
+    );
+  if (isBefore(version, [3, 4, 13]) || (!isBefore(version, [3, 5, 0]) && isBefore(version, [3, 5, 4])))
+    throw impossible(
+      `the server at ${textOf(address)} has version ${version}, which counts observers where only voters ` +
+        "should count (ZOOKEEPER-2959)",
+      "upgrade the ensemble to 3.4.13, 3.5.4 or later",
+    );
+}
+
+/** Whether a version such as 3.4.14 is older than the other one. */
+export function isBefore(version: string, other: readonly number[]): boolean {
+  const steps = version.split(".").map((part, i) => Number(part) - other[i]);
+  return (steps.find((step) => step !== 0) ?? 0) < 0;
+}
+
+/** Reads /zookeeper/config. A server that came from 3.4 may lack it. */
+async function listOf(zk: ZooKeeper, { host }: DialTarget): Promise<QuorumServer[]> {
+  if ((await zk.exists("/zookeeper/config")) === null) return [];
+  const { data } = await zk.get("/zookeeper/config");
+  const { servers } = QuorumConfig.fromText(Buffer.from(data).toString());
+  return Array.from(servers.values(), (server) => reachedAt(server, host));
+}
+
+/** Asks each server for its own id and ports, by the word `conf`. Servers that do not tell are left out. */
+export async function askEach(
+  addresses: readonly DialTarget[],
+  client: ConnectOptions,
+): Promise<QuorumServer[]> {
+  const ask = async (address: DialTarget): Promise<QuorumServer[]> => {
+    const text = await askWord(address, "conf", client);
+    const value = (key: string): string => new RegExp(`^${key}=(\\d+)$`, "m").exec(text)?.[1] ?? "";
+    const role = value("peerType") === "1" ? "observer" : "participant";
+    const line = `${hostAndPort(address.host, Number(value("quorumPort")))}:${value("electionPort")}:${role}`;
+    return [parseQuorumServer(BigInt(value("serverId")), `${line};${textOf(address)}`)];
+  };
+  const found = await Promise.all(addresses.map((address) => ask(address).catch(() => [])));
+  return [...new Map(found.flat().map((server) => [server.sid, server])).values()];
+}
+
+async function landmarksOf(zk: ZooKeeper, address: DialTarget, client: ConnectOptions): Promise<Landmarks> {
+  await zk.sync();
+  const zxid = /^Zxid: (0x[0-9a-f]+)$/m.exec(await askWord(address, "srvr", client))?.[1];
+  if (zxid === undefined) throw impossible("it has lost its leader", "");
+  // ACLs may hide any of them.
+  const names = await zk.children("/").catch(() => []);
+  const paths = names.filter((name) => name !== "zookeeper").map((name) => `/${name}`);
+  const znodes = paths.slice(0, landmarksMax).map(async (path) => {
+    const stat = await zk.exists(path).catch(() => null);
+    return stat === null ? [] : [{ path, czxid: stat.czxid, ctime: BigInt(stat.ctime) }];
+  });
+  return { zxid: BigInt(zxid), znodes: (await Promise.all(znodes)).flat() };
+}
+
+/** Sends a four-letter word. Resolves with the whole answer. */
+async function askWord({ host, port }: DialTarget, word: string, client: ConnectOptions): Promise<string> {
+  const { tls = false } = client;
+  const servername = isIP(host) === 0 ? host : "";
+  const socket =
+    tls === false
+      ? connectTcp({ host, port })
+      : connectTls({ host, port, servername, ...tlsSettingsOf(tls) });
+  let text = "";
+  socket.on("data", (chunk: Buffer) => {
+    text += chunk.toString("latin1");
+    if (text.length > answerBytesMax) socket.destroy();
+  });
+  socket.write(word);
+  const signal = AbortSignal.timeout(answerMsMax);
+  try {
+    await once(socket, "close", { signal });
+  } catch (error) {
+    // Some versions reset the connection after their answer.
+    if (text === "") throw signal.aborted ? new Error(`silent for ${answerMsMax / 1000} s`) : error;
+  } finally {
+    socket.destroy();
+  }
+  return text;
+}
+
+function textOf({ host, port }: DialTarget): string {
+  return hostAndPort(host, port);
+}

@@ -1,0 +1,79 @@
+import { delay, steadyMs } from "../../node/realTime.ts";
+import type { ZabraError } from "../../core/zabraError.ts";
+import { sayProgress } from "../transfer/progressLine.ts";
+import { impossible } from "./findEnsemble.ts";
+import { electionFault, learnerPortFault } from "./joinFaults.ts";
+import type { Observation } from "./observation.ts";
+
+const lookMs = 20;
+/** When a start without an answer of the leader is examined, and when it is given up. */
+const examineMs = 3000;
+const patienceMs = 30_000;
+/** How long the first line waits for a sync, after which the first false digest has no excuse. */
+const restMsMax = 500;
+
+/**
+ * Resolves when the guest has the whole tree, or when `signal` is aborted. Rejects with a `ZabraError` that
+ * says why no leader answers. Once one has answered, the guest waits for the next one as long as it takes.
+ *
+ * @param warning Returns what the server has last logged about its connections.
+ */
+export async function firstJoin(
+  guest: Observation,
+  warning: () => string,
+  signal: AbortSignal,
+): Promise<void> {
+  const { machines } = guest.server.context;
+  const startMs = steadyMs();
+  let examinedMs = startMs;
+  sayProgress("looking for the leader");
+  while (machines.core === null && !signal.aborted) {
+    await delay(lookMs);
+    if (guest.leaderLink.wasAnswered || steadyMs() - examinedMs < examineMs) continue;
+    const isLast = steadyMs() - startMs >= patienceMs;
+    const fault = await findFault(guest, warning());
+    examinedMs = steadyMs() + examineMs;
+    if (isAnswered(guest)) continue;
+    if (fault !== null) throw fault;
+    if (isLast)
+      throw impossible(
+        `no leader has let this observer in for ${patienceMs / 1000} s${warning() === "" ? "" : ` (${warning()})`}`,
+        "the logs of the voters say why; --config takes the keys for TLS and logins between servers",
+      );
+  }
+  const restMs = steadyMs() + restMsMax;
+  const { comparison } = guest;
+  while (comparison.proof.by === "digests" && comparison.digests.awaitsRest && steadyMs() < restMs)
+    await delay(lookMs);
+}
+
+function isAnswered({ leaderLink }: Observation): boolean {
+  return leaderLink.wasAnswered;
+}
+
+async function findFault(guest: Observation, warning: string): Promise<ZabraError | null> {
+  const { context, member } = guest.server;
+  const { ensemble } = context.config;
+  const { called } = guest.leaderLink;
+  if (ensemble === null) return null;
+  const voters = [...member.peer.config.servers.values()].filter(({ isParticipant }) => isParticipant);
+  if (called === null && guest.unknownLeader !== null)
+    return impossible(
+      `server ${guest.unknownLeader} leads, and is not among the members that were named`,
+      "write the client ports of all members, or name each one, as in --server 1=zk1:2888:3888",
+    );
+  if (called === null) {
+    const silent = voters.filter(({ sid }) => !guest.heardOf.has(sid)).flatMap(({ addresses }) => addresses);
+    const ports = silent.map(({ host, electionPort }) => ({ host, port: electionPort }));
+    const heardCount = guest.heardOf.size;
+    const fault = ports.length === 0 ? null : await electionFault(ports, ensemble, warning);
+    // A machine that is slow has not failed.
+    return guest.heardOf.size === heardCount && guest.leaderLink.called === null ? fault : null;
+  }
+  const { observerMasterPort } = ensemble;
+  const addresses = voters
+    .filter(({ sid }) => observerMasterPort !== null || sid === called.sid)
+    .flatMap((server) => server.addresses);
+  const ports = addresses.map(({ host, quorumPort }) => ({ host, port: observerMasterPort ?? quorumPort }));
+  return learnerPortFault(observerMasterPort === null ? "leader's quorum" : "observer master", ports);
+}

@@ -1,0 +1,123 @@
+import { createHash, randomBytes } from "node:crypto";
+import { existsSync, readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { Notice } from "../../core/zabraError.ts";
+import { refusalOf } from "../../shell/cli/startEnsemble.ts";
+import type { ConfigEntry } from "../../shell/config/applyKeys.ts";
+import { isLoopback } from "../../shell/config/listenAddress.ts";
+import { loadConfig } from "../../shell/config/loadConfig.ts";
+import type { ServerConfig } from "../../shell/config/serverConfig.ts";
+import { readPropertiesFile } from "../../shell/config/zooCfg.ts";
+import { impossible } from "./findEnsemble.ts";
+import type { MemberList } from "./memberList.ts";
+import type { ObserveOptions } from "./observeOptions.ts";
+
+export interface GuestConfig {
+  readonly config: ServerConfig;
+  readonly notices: readonly Notice[];
+  /** The file with the console's login, if one was made. */
+  readonly loginFile: string | null;
+}
+
+/** Keys that a member's zoo.cfg has for its own place and role. A guest has others. */
+const ownKeys =
+  /^(data(Log)?Dir|(secureC|c)lientPort|server[.\d]|group|weight|dynamicConfigFile|peerType|oraclePath|reconfigEnabled|standaloneEnabled|localSessions|readonlymode|digest\.enabled|metricsProvider\.|log\.|audit\.|admin\.(server|enableServer)|zabra\.console)/;
+
+const superKey = "DigestAuthenticationProvider.superDigest";
+const portsTried = 100;
+
+/** Reads `--config`. Throws a `ZabraError`. */
+export function readConfigKeys({ configFile }: ObserveOptions): readonly ConfigEntry[] {
+  return configFile === null ? [] : readPropertiesFile(configFile, process.env).entries;
+}
+
+/** Returns the configuration of a guest, whose folder has its myid. Rejects with a `ZabraError`. */
+export async function guestConfig(
+  options: ObserveOptions,
+  written: readonly ConfigEntry[],
+  { config: members }: MemberList,
+): Promise<GuestConfig> {
+  const { dataDir, host, defines } = options;
+  const isOwn = ({ key }: ConfigEntry): boolean => ownKeys.test(key.replace(/^zookeeper\./, ""));
+  const servers = [...members.servers.values()];
+  const port = await portOf("--port", options.port, 2181, host, null);
+  const adminPort = await portOf("--admin-port", options.adminPort, 8080, host, port);
+  const hasSuper = [...written.map(({ key }) => key), ...defines].some((text) => text.includes(superKey));
+  const loginFile = isLoopback(host) || hasSuper ? null : join(dataDir, "login");
+  const defaults = {
+    // A leader is silent while it looks for what an observer lacks.
+    initLimit: 30,
+    syncLimit: 5,
+    // The sessions of a server 255 look like TTL nodes, so its ensemble has none.
+    extendedTypesEnabled: !servers.some(({ sid }) => BigInt.asUintN(8, sid) === 255n),
+    "multiAddress.enabled": servers.some(({ addresses }) => addresses.length > 1),
+    ...(loginFile === null ? {} : { [superKey]: superDigestIn(loginFile) }),
+  };
+  const fixed = {
+    ...Object.fromEntries(members.fileText.split("\n").map((line) => line.split("="))),
+    peerType: "observer",
+    reconfigEnabled: false,
+    standaloneEnabled: false,
+    localSessionsEnabled: true,
+    localSessionsUpgradingEnabled: false,
+    "readonlymode.enabled": false,
+    "digest.enabled": true,
+    "zabra.console": true,
+    "admin.enableServer": true,
+    "admin.serverAddress": host,
+    "admin.serverPort": adminPort,
+  };
+  const { config, notices } = loadConfig({
+    entries: [...entriesOf(defaults), ...written.filter((entry) => !isOwn(entry)), ...entriesOf(fixed)],
+    overrides: { port: String(port), host, dataDir },
+    defines,
+  });
+  const idle = written.filter(isOwn).map(({ key }) => key);
+  const ignored = `${options.configFile}: ${idle.join(", ")}: no effect, because an observer has its own`;
+  return {
+    // The metrics are on the port of the console. A dataLogDir of -D would lie outside the guarded folder.
+    config: {
+      ...config,
+      disk: { ...config.disk, dataLogDir: config.disk.dataDir },
+      metrics: { ports: [], exportJvmInfo: false },
+    },
+    notices: [
+      // What concerns the list of members is not this user's doing, and no port is open to other servers.
+      ...notices.filter(({ text }) => !text.startsWith(origin)),
+      ...(idle.length === 0 ? [] : [new Notice("warn", ignored)]),
+    ],
+    loginFile,
+  };
+}
+
+const origin = "zabra observe";
+
+function entriesOf(values: Readonly<Record<string, string | number | boolean>>): ConfigEntry[] {
+  return Object.entries(values).map(([key, value]) => ({ key, value: String(value), origin }));
+}
+
+/** Returns the port that the user has named, or the first free one from `usual` on. */
+async function portOf(
+  option: string,
+  named: number | null,
+  usual: number,
+  host: string,
+  taken: number | null,
+): Promise<number> {
+  const first = named ?? usual;
+  for (let port = first; ; port++) {
+    const code = port === taken && port !== 0 ? "EADDRINUSE" : await refusalOf(port, host);
+    if (code === null) return port;
+    if (code !== "EADDRINUSE")
+      throw impossible(`cannot listen on port ${port} of ${host} (${code})`, `change --host or ${option}`);
+    if (named !== null || port >= first + portsTried)
+      throw impossible(`port ${first} is taken`, `name a free one with ${option}`);
+  }
+}
+
+/** Returns the superDigest for the login in a file, which is made if it is missing. */
+function superDigestIn(file: string): string {
+  if (!existsSync(file)) writeFileSync(file, `super:${randomBytes(18).toString("hex")}\n`, { mode: 0o600 });
+  const login = readFileSync(file, "utf8").trim();
+  return `${login.split(":")[0]}:${createHash("sha1").update(login).digest("base64")}`;
+}

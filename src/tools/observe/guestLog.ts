@@ -1,0 +1,30 @@
+import { createLog, type Log } from "../../shell/log/log.ts";
+import { LogFile } from "../../shell/log/logFile.ts";
+
+const fileBytesMax = 10 * 1024 * 1024;
+
+/** The log of a guest's server. It goes to a file, because standard output has the lines of the proof. */
+export class GuestLog {
+  readonly log: Log;
+  /** The last warning or error; empty if there was none. */
+  warning = "";
+  /** Why the server has ended by itself. */
+  fatal = "the server has ended";
+  readonly #file: LogFile;
+
+  constructor(path: string) {
+    const file = new LogFile(path, { name: path, report: () => undefined, fileBytesMax, olderFilesMax: 2 });
+    const write = (line: string): void => {
+      file.write(line);
+      const { level, msg } = JSON.parse(line) as { readonly level: string; readonly msg: string };
+      if (level === "fatal") this.fatal = msg;
+      else if (level !== "info") this.warning = msg;
+    };
+    this.log = createLog({ level: "info", terminal: false, destination: { write } });
+    this.#file = file;
+  }
+
+  close(): Promise<void> {
+    return this.#file.close();
+  }
+}

@@ -1,0 +1,169 @@
+import type { Socket } from "node:net";
+import { formatHex } from "../../../protocol/longs.ts";
+import { PeerState, type Notification } from "../../../protocol/records/election.ts";
+import type { ConnectOptions } from "../../client/node/nodeClient.ts";
+import { assert } from "../../core/assert.ts";
+import type { MasterLink } from "../../core/peer/peerPorts.ts";
+import { QuorumConfig } from "../../core/quorum/quorumConfig.ts";
+import type { GuestProof } from "../../core/stats/feedForm.ts";
+import type { Proposed } from "../../core/zab/roleOwner.ts";
+import { ZabraError } from "../../core/zabraError.ts";
+import type { Guest, GuestServer } from "../../shell/quorum/guest.ts";
+import type { PacketStream } from "../../shell/quorum/packetSocket.ts";
+import { hostAndPort } from "../../shell/running/serverAddress.ts";
+import { Comparison } from "./comparison.ts";
+import { askEach, impossible, type FoundEnsemble } from "./findEnsemble.ts";
+import { GentleLink } from "./gentleLink.ts";
+import type { MemberList } from "./memberList.ts";
+import type { ObservedFolder } from "./observedFolder.ts";
+import type { ObserveOptions } from "./observeOptions.ts";
+import type { ReportLine } from "./reportLines.ts";
+
+/** Why an observation ends. */
+export type Ending =
+  | { readonly kind: "stopped" }
+  | { readonly kind: "different"; readonly zxid: bigint; readonly path?: string | undefined }
+  | { readonly kind: "failed"; readonly error: unknown };
+
+export interface ObservationParts {
+  readonly options: ObserveOptions;
+  readonly client: ConnectOptions;
+  readonly found: FoundEnsemble;
+  readonly members: MemberList;
+  readonly folder: ObservedFolder;
+  tell(line: ReportLine): void;
+  /** The first call counts. */
+  end(ending: Ending): void;
+}
+
+/** Returns what tells the members of one ensemble from those of another. */
+export function memberPlaces({ voters }: MemberList): string[] {
+  return voters.map(({ addresses: [{ host, electionPort }] }) => hostAndPort(host, electionPort));
+}
+
+/** What stands between the server of a guest and its ensemble: the list of members, the link, the proof. */
+export class Observation implements Guest {
+  /** Voters that have answered at their election ports. */
+  readonly heardOf = new Set<bigint>();
+  /** A leader that the voters name and the list lacks. Null if there is none. */
+  unknownLeader: bigint | null = null;
+  /** Where the tree was when it was found to have changed on disk. Null if it has not. */
+  changedAt: bigint | null = null;
+  readonly #parts: ObservationParts;
+  #opened: { readonly server: GuestServer; readonly comparison: Comparison } | null = null;
+  #link: GentleLink | null = null;
+
+  constructor(parts: ObservationParts) {
+    this.#parts = parts;
+  }
+
+  /** Known once the server has started, as are `comparison` and `leaderLink`. */
+  get server(): GuestServer {
+    assert(this.#opened !== null, "a guest was used before its data was loaded");
+    return this.#opened.server;
+  }
+
+  get comparison(): Comparison {
+    assert(this.#opened !== null, "a guest was used before its data was loaded");
+    return this.#opened.comparison;
+  }
+
+  get leaderLink(): GentleLink {
+    assert(this.#link !== null, "a guest was used before it had a link");
+    return this.#link;
+  }
+
+  get proof(): GuestProof {
+    return this.#opened?.comparison.proof ?? { by: "digests", compared: 0, voterGroups: [] };
+  }
+
+  opened(server: GuestServer): void {
+    const { found, client, folder, members, tell, end } = this.#parts;
+    if (folder.hasChanged(server.data)) this.changedAt = server.data.lastZxid;
+    else folder.checkHistory(server.data, found);
+    folder.note({ members: memberPlaces(members) });
+    const comparison = new Comparison(server, found, client, {
+      tell,
+      differs: (zxid, path) => end({ kind: "different", zxid, path }),
+    });
+    this.#opened = { server, comparison };
+  }
+
+  link(link: MasterLink): MasterLink {
+    const { folder, options, tell, end } = this.#parts;
+    this.#link = new GentleLink(link, folder, options.snapshotBytesMax, {
+      mayReplace: () => {
+        const { digests } = this.comparison;
+        const zxid = this.changedAt ?? digests.suspectZxid;
+        // A snapshot would hide the fault.
+        if (zxid !== null) end({ kind: "different", zxid });
+        else digests.begin(false);
+        return zxid === null;
+      },
+      waits: (untilMs) => tell({ event: "waiting", until: new Date(untilMs).toISOString() }),
+      failed: (error) => end({ kind: "failed", error }),
+    });
+    return this.#link;
+  }
+
+  stream(socket: Socket): PacketStream {
+    return this.leaderLink.stream(socket);
+  }
+
+  applied(proposed: Proposed, isExact: boolean): void {
+    this.comparison.applied(proposed, isExact);
+  }
+
+  heard(sid: bigint, { state, leader, config: text }: Notification): void {
+    const { members } = this.#parts;
+    const { member } = this.server;
+    this.heardOf.add(sid);
+    if (state !== PeerState.LEADING && state !== PeerState.FOLLOWING) return;
+    const isKnown = members.config.votingMembers.has(leader);
+    this.unknownLeader = isKnown ? null : leader;
+    // The list of a follower may be an old one. It serves to find the leader.
+    if (text === "" || member.peer.state !== PeerState.LOOKING || (isKnown && leader !== sid)) return;
+    try {
+      const config = QuorumConfig.fromText(text);
+      if (config.votingMembers.has(leader)) member.input(() => member.peer.see(config));
+    } catch (error) {
+      if (!(error instanceof ZabraError)) throw error;
+    }
+  }
+
+  /** Asks servers that send no lists for themselves again. One of them may have been down at the start. */
+  async askForMembers(): Promise<void> {
+    const { options, client, members } = this.#parts;
+    const told = await askEach(options.addresses, client);
+    const { member } = this.server;
+    member.input(() => member.peer.see(new QuorumConfig([...told, ...members.voters], 0n)));
+  }
+
+  membersBy(config: QuorumConfig): QuorumConfig {
+    const { members, folder, tell, end } = this.#parts;
+    const { sid } = members;
+    const above = [...config.votingMembers].find((voter) => voter >= sid);
+    if (above !== undefined) {
+      const error =
+        above === sid
+          ? impossible(
+              `the ensemble counts server ${sid}, this observer, as a voter, and it never votes`,
+              `start zabra with a zoo.cfg on ${folder.path}, or remove the member`,
+            )
+          : impossible(`the new voter ${above} has an id above this observer's, ${sid}`, "start it again");
+      end({ kind: "failed", error });
+    }
+    const before = memberPlaces(members).sort().join();
+    const taken = members.take(config, members.voters[0].addresses[0].host);
+    if (memberPlaces(members).sort().join() === before) return taken;
+    tell({ event: "members", voters: [...taken.votingMembers].map(Number).sort((a, b) => a - b) });
+    folder.note({ members: memberPlaces(members) });
+    return taken;
+  }
+
+  /** Notes the tree of a server that has stopped in good order, so that the next start can compare it. */
+  noteStop(): void {
+    const { tree, lastZxid } = this.server.data;
+    this.#parts.folder.note({ zxid: formatHex(lastZxid), digest: formatHex(tree.digest()) });
+  }
+}

@@ -1,0 +1,133 @@
+import { chmodSync, existsSync, mkdirSync, readdirSync, readFileSync, rmSync } from "node:fs";
+import { join } from "node:path";
+import { formatHex } from "../../../protocol/longs.ts";
+import type { PeerData } from "../../core/peer/peerData.ts";
+import { errorText } from "../../core/thrown.ts";
+import { noNode } from "../../core/tree/nodeRef.ts";
+import { readInt64, statBytes, StatOffset } from "../../core/znode/statLayout.ts";
+import { replaceFile } from "../../shell/config/dynamicFiles.ts";
+import { userOfFolder } from "../../shell/disk/folderLock.ts";
+import { ownerText } from "../../shell/disk/folderOwner.ts";
+import { impossible, type FoundEnsemble } from "./findEnsemble.ts";
+
+/** What observe.json keeps from one start to the next. Zxids and digests are written `0x…`. */
+export interface FolderNotes {
+  /** Election addresses of the members, as `host:port`. */
+  readonly members?: readonly string[];
+  /** Whether the first snapshot was asked for, and when the last one after it was, in ms since 1970. */
+  readonly hadSnapshot?: boolean;
+  readonly snapshotMs?: number;
+  /** The last transaction and the digest of the tree when it stopped in good order. */
+  readonly zxid?: string;
+  readonly digest?: string;
+  /** Where the trees were found to differ. */
+  readonly different?: string;
+}
+
+const notesName = "observe.json";
+const another = "name another folder with --data-dir";
+
+/** The data folder of a guest. It is an ordinary dataDir, with observe.json beside `version-2`. */
+export class ObservedFolder {
+  readonly path: string;
+  #notes: FolderNotes = {};
+  /** Whether it had data that no guest has written, such as a copy of a backup. */
+  #isForeign = false;
+  /** What was not there before this start. Null if it is to stay. */
+  #made: readonly string[] | null = null;
+
+  constructor(path: string) {
+    this.path = path;
+  }
+
+  get notes(): FolderNotes {
+    return this.#notes;
+  }
+
+  /** Looks whether the folder can be used, and changes nothing. Rejects with a `ZabraError`. */
+  async examine(): Promise<void> {
+    const { path } = this;
+    if (!existsSync(path)) return;
+    const user = await userOfFolder(path);
+    if (user !== null)
+      throw impossible(`the folder ${path} is in use${ownerText(user)}`, `stop that one, or ${another}`);
+    const names = readdirSync(path).filter((name) => name !== "lost+found");
+    if (names.includes(notesName)) return this.#read();
+    if (names.includes("myid")) throw impossible(`the folder ${path} belongs to a server`, another);
+    this.#isForeign = names.includes("version-2");
+    if (!this.#isForeign && names.length > 0) throw impossible(`the folder ${path} has other files`, another);
+  }
+
+  #read(): void {
+    const file = join(this.path, notesName);
+    try {
+      const notes = JSON.parse(readFileSync(file, "utf8")) as FolderNotes;
+      const { members = [], snapshotMs = 0 } = notes;
+      if (!Array.isArray(members) || typeof snapshotMs !== "number") throw new Error("it has other fields");
+      this.#notes = notes;
+    } catch (error) {
+      throw impossible(`${file} cannot be read (${errorText(error)})`, `write {} into it, or ${another}`);
+    }
+  }
+
+  /** Makes the folder that of a guest with this id. Throws a `ZabraError` if it has seen other members. */
+  claim(sid: bigint, members: readonly string[]): void {
+    const { path } = this;
+    const { members: before = [] } = this.#notes;
+    if (before.length > 0 && !before.some((member) => members.includes(member)))
+      throw impossible(`the folder ${path} has the data of another ensemble, ${before.join(", ")}`, another);
+    const isKnown = existsSync(join(path, notesName));
+    const first = mkdirSync(path, { recursive: true });
+    const own = [notesName, "myid", "observe.log", "login", ...(this.#isForeign ? [] : ["version-2"])];
+    if (!isKnown) this.#made = first === undefined ? own.map((name) => join(path, name)) : [first];
+    // It has every znode, whatever its ACL.
+    chmodSync(path, 0o700);
+    this.note({});
+    replaceFile(join(path, "myid"), Buffer.from(`${sid}\n`));
+  }
+
+  /** Writes notes down, durably. */
+  note(changes: FolderNotes): void {
+    this.#notes = { ...this.#notes, ...changes };
+    replaceFile(join(this.path, notesName), Buffer.from(`${JSON.stringify(this.#notes)}\n`));
+  }
+
+  /** Whether the tree has changed on disk since the last stop. */
+  hasChanged({ tree, lastZxid, damage }: PeerData): boolean {
+    const { zxid, digest } = this.#notes;
+    return damage === null && zxid === formatHex(lastZxid) && digest !== formatHex(tree.digest());
+  }
+
+  /**
+   * Throws a `ZabraError` if the loaded data is of another history than the ensemble's. A leader would
+   * continue it all the same, or replace it.
+   */
+  checkHistory({ tree, lastZxid }: PeerData, { landmarks }: FoundEnsemble): void {
+    if (lastZxid <= 0n || (landmarks === null && !this.#isForeign)) return;
+    const older = landmarks?.znodes.filter(({ czxid }) => czxid <= lastZxid) ?? [];
+    const stat = new Uint8Array(statBytes);
+    const same = older.filter(({ path, czxid, ctime }) => {
+      const ref = tree.find(path);
+      if (ref === noNode) return false;
+      tree.copyStat(ref, stat);
+      return readInt64(stat, StatOffset.czxid) === czxid && readInt64(stat, StatOffset.ctime) === ctime;
+    });
+    // One znode in common shows the history. Another one that differs is for the proof to tell.
+    const isOther = same.length === 0 && (older.length > 0 || this.#isForeign);
+    if (isOther || (landmarks !== null && landmarks.zxid < lastZxid))
+      throw impossible(
+        `the folder ${this.path} has the data of another ensemble, or of one that has been set back`,
+        another,
+      );
+  }
+
+  /** The folder has a whole tree, or belongs to another process: it stays. */
+  keep(): void {
+    this.#made = null;
+  }
+
+  /** Removes what a start that has failed has made. */
+  removeNew(): void {
+    for (const path of this.#made ?? []) rmSync(path, { recursive: true, force: true });
+  }
+}

@@ -1,0 +1,220 @@
+import { once } from "node:events";
+import { join } from "node:path";
+import { formatHex, parseHex } from "../../../protocol/longs.ts";
+import { errorCode, errorText, isError } from "../../core/thrown.ts";
+import { visibleText } from "../../core/visibleText.ts";
+import { ZabraError } from "../../core/zabraError.ts";
+import { delay, steadyMs } from "../../node/realTime.ts";
+import { handleHangup } from "../../shell/cli/signals.ts";
+import { isWildcard } from "../../shell/config/listenAddress.ts";
+import { ExitCode } from "../../shell/exitCodes.ts";
+import { ageMs } from "../../shell/metrics/prometheusPort.ts";
+import { hostAndPort } from "../../shell/running/serverAddress.ts";
+import { runServer, type Server } from "../../shell/server/server.ts";
+import { connectOptions } from "../connection/openConnection.ts";
+import { withProgress } from "../transfer/progressLine.ts";
+import { stopSignal } from "../transfer/toolWords.ts";
+import { findEnsemble, impossible } from "./findEnsemble.ts";
+import { firstJoin } from "./firstJoin.ts";
+import { guestConfig, readConfigKeys, type GuestConfig } from "./guestConfig.ts";
+import { GuestLog } from "./guestLog.ts";
+import { MemberList } from "./memberList.ts";
+import { memberPlaces, Observation, type Ending, type ObservationParts } from "./observation.ts";
+import { ObservedFolder } from "./observedFolder.ts";
+import { observeHelp, readObserveOptions, type ObserveOptions } from "./observeOptions.ts";
+import { reportText, type ReportLine } from "./reportLines.ts";
+import { usualAdminServers } from "./voterDigests.ts";
+import { Watchdog, watchdogWord, watchParent } from "./watchdog.ts";
+
+const tickMs = 100;
+const reportMs = 5000;
+/** Pause between two questions to the voters: for their digests, and for their ports if the leader is new. */
+const votersMs = 5000;
+
+/** `zabra observe`. Resolves with the exit code. */
+export async function runObserve(words: readonly string[]): Promise<number> {
+  if (words[0] === watchdogWord) return watchParent().then(() => ExitCode.EXECUTION_FINISHED);
+  if (words.includes("--help") || words.includes("-h")) {
+    process.stdout.write(observeHelp);
+    return ExitCode.EXECUTION_FINISHED;
+  }
+  try {
+    return await new ObserveRun(readObserveOptions(words)).run();
+  } catch (error) {
+    if (!(error instanceof ZabraError) && !(isError(error) && "syscall" in error)) throw error;
+    say(errorText(error));
+    const isOfWords = error instanceof ZabraError && error.exitCode === ExitCode.INVALID_INVOCATION;
+    return isOfWords ? ExitCode.INVALID_INVOCATION : ExitCode.UNEXPECTED_ERROR;
+  }
+}
+
+function say(text: string): void {
+  process.stderr.write(`zabra observe: ${visibleText(text)}\n`);
+}
+
+/** One observation, from the first question to the last line. */
+class ObserveRun {
+  readonly #options: ObserveOptions;
+  readonly #folder: ObservedFolder;
+  readonly #over = new AbortController();
+  #ending: Ending | null = null;
+  /** Lines that wait for the first one. Null once it is written. */
+  #early: ReportLine[] | null = [];
+  #watchdog: Watchdog | null = null;
+  #log: GuestLog | null = null;
+  #running: { readonly server: Server; readonly guest: Observation } | null = null;
+
+  constructor(options: ObserveOptions) {
+    this.#options = options;
+    this.#folder = new ObservedFolder(options.dataDir);
+  }
+
+  async run(): Promise<number> {
+    const stop = (): void => this.#end({ kind: "stopped" });
+    stopSignal().addEventListener("abort", stop);
+    handleHangup({ stop, goOn: () => undefined });
+    // The reader of the lines is gone, as with `| head`.
+    process.stdout.on("error", stop);
+    const over = once(this.#over.signal, "abort");
+    this.#observe().catch((error: unknown) => this.#end({ kind: "failed", error }));
+    await over;
+    try {
+      return await this.#finish(this.#ending ?? { kind: "stopped" });
+    } finally {
+      await this.#watchdog?.stop();
+      // Pipes are not written at once on all systems.
+      await new Promise((written) => process.stdout.write("", written));
+    }
+  }
+
+  #end(ending: Ending): void {
+    this.#ending ??= ending;
+    this.#over.abort();
+  }
+
+  #tell(line: ReportLine): void {
+    if (this.#ending !== null) return;
+    if (this.#early === null) this.#write(line);
+    else if ("event" in line && line.event === "waiting") say(reportText(line, true).trimEnd());
+    else this.#early.push(line);
+  }
+
+  #write(line: ReportLine): void {
+    process.stdout.write(reportText(line, process.stdout.isTTY));
+  }
+
+  async #observe(): Promise<void> {
+    const options = this.#options;
+    const folder = this.#folder;
+    const { signal } = this.#over;
+    const untilMs = steadyMs() + options.forMs;
+    const written = readConfigKeys(options);
+    const client = connectOptions(options.form);
+    await folder.examine();
+    const different = parseHex(folder.notes.different ?? "");
+    if (different !== null) return this.#end({ kind: "different", zxid: different });
+    const found = await findEnsemble(options.addresses, options.servers, client);
+    const members = new MemberList(found.members, options.servers);
+    signal.throwIfAborted();
+    folder.claim(members.sid, memberPlaces(members));
+    const configured = await guestConfig(options, written, members);
+    signal.throwIfAborted();
+    const tell = this.#tell.bind(this);
+    const parts = { options, client, found, members, folder, tell, end: this.#end.bind(this) };
+    const log = new GuestLog(join(folder.path, "observe.log"));
+    this.#log = log;
+    const guest = new Observation(parts);
+    this.#watchdog = new Watchdog();
+    const server = await runServer(configured.config, { log: log.log, guest }).catch((error: unknown) => {
+      // Another process was quicker.
+      if (errorCode(error) === "IN_USE") folder.keep();
+      throw error;
+    });
+    this.#running = { server, guest };
+    void server.closed.then(() => this.#end({ kind: "failed", error: impossible(log.fatal, "") }));
+    this.#repeat(tickMs, () =>
+      steadyMs() < untilMs ? guest.comparison.tick() : this.#end({ kind: "stopped" }),
+    );
+    const joining = (): Promise<void> => firstJoin(guest, () => log.warning, signal);
+    await withProgress("joining", joining, !process.stderr.isTTY);
+    await this.#begin(server, guest, parts, configured);
+  }
+
+  /** The tree is whole: writes the first line, and goes on reporting. */
+  async #begin(server: Server, guest: Observation, parts: ObservationParts, own: GuestConfig): Promise<void> {
+    const { options, found, members, folder } = parts;
+    const { context, member, data } = guest.server;
+    const adminPort = await server.adminPort();
+    if (this.#ending !== null) return;
+    if (adminPort === -1) throw impossible("the port of the console cannot be opened", "change --admin-port");
+    folder.keep();
+    const host = isWildcard(options.host) ? "127.0.0.1" : options.host;
+    let leader: number | null = Number(member.peer.currentVote.leader);
+    const scheme = (context.config.admin?.tls ?? null) === null ? "http" : "https";
+    this.#write({
+      connectString: hostAndPort(host, server.address.port),
+      console: `${scheme}://${hostAndPort(host, adminPort)}/`,
+      id: Number(members.sid),
+      leader,
+      version: found.version,
+      proof: guest.proof.by,
+      ...(own.loginFile === null ? {} : { login: own.loginFile }),
+    });
+    for (const line of this.#early?.splice(0) ?? []) this.#write(line);
+    this.#early = null;
+    for (const { level, text } of own.notices) if (level !== "info") say(text);
+    if (process.pid === 1) say("as process 1 it cannot be killed if it stands still; start it with --init");
+    if (guest.changedAt !== null) return this.#end({ kind: "different", zxid: guest.changedAt });
+    this.#repeat(tickMs, () => {
+      const now = context.machines.core === null ? null : Number(member.peer.currentVote.leader);
+      if (now !== leader) this.#tell({ event: "leader", leader: now });
+      leader = now;
+    });
+    // The tree of a snapshot on its way has no zxid of its own yet, so this is the last whole one.
+    this.#repeat(reportMs, () =>
+      this.#tell({ zxid: formatHex(data.lastZxid), compared: guest.proof.compared, differ: 0 }),
+    );
+    this.#repeat(ageMs, () => context.machines.metrics?.age());
+    this.#repeat(votersMs, async () => {
+      if (guest.unknownLeader !== null) await guest.askForMembers();
+      const urls = options.adminServers ?? usualAdminServers(members.voters, found.readers);
+      if (guest.proof.by === "digests") await guest.comparison.lookAtVoters(urls, members.voters);
+    });
+  }
+
+  /** Runs a function after each pause, until the end. */
+  #repeat(pauseMs: number, run: () => void | Promise<void>): void {
+    const loop = async (): Promise<void> => {
+      for (;;) {
+        await delay(pauseMs, null, { signal: this.#over.signal });
+        await run();
+      }
+    };
+    loop().catch((error: unknown) => this.#end({ kind: "failed", error }));
+  }
+
+  async #finish(ending: Ending): Promise<number> {
+    const { server, guest } = this.#running ?? {};
+    const isInStep = (guest?.server.context.machines.core ?? null) !== null;
+    // What has no excuse when the observation ends must not pass for "no difference".
+    const late = guest?.changedAt ?? guest?.comparison.digests.differsAt(Infinity) ?? null;
+    const end: Ending =
+      ending.kind !== "different" && late !== null ? { kind: "different", zxid: late } : ending;
+    await Promise.all([server?.stop(), guest?.comparison.stop()]);
+    await this.#log?.close();
+    if (end.kind === "different") {
+      const zxid = formatHex(end.zxid);
+      this.#write({ event: "different", zxid, ...(end.path === undefined ? {} : { path: end.path }) });
+      say(
+        `the trees differ at ${zxid}; keep ${this.#folder.path} for a report, and observe with another folder`,
+      );
+      this.#folder.note({ different: zxid });
+      return ExitCode.TREES_DIFFER;
+    }
+    this.#folder.removeNew();
+    if (end.kind === "failed") throw end.error;
+    if (isInStep && this.#early === null) guest?.noteStop();
+    this.#write({ end: "stopped", compared: guest?.proof.compared ?? 0, differ: 0 });
+    return ExitCode.EXECUTION_FINISHED;
+  }
+}

@@ -1,0 +1,152 @@
+import { closeSync, ftruncateSync, openSync, readSync, rmSync } from "node:fs";
+import type { Socket } from "node:net";
+import { Duplex } from "node:stream";
+import { clearTimeout, setImmediate, setTimeout } from "../../node/realTime.ts";
+import { writeWhole } from "../../node/writeWhole.ts";
+import type { PacketStream } from "../../shell/quorum/packetSocket.ts";
+
+/** What is passed on in one turn of the event loop. Node reads eight times as much from the socket in one. */
+const turnBytesMax = 256 * 1024;
+const endLookMs = 20;
+
+export interface SpoolHost {
+  /** Bytes have come. The host may destroy the stream. */
+  received(): void;
+  /** Whether the reader has taken bytes that it would lose if the stream ended now. */
+  isBusy(): boolean;
+  /** The file cannot be written or read. The stream is destroyed. */
+  failed(error: unknown): void;
+}
+
+/**
+ * Reads a leader's socket as fast as bytes come. What the reader cannot take yet waits in a file. So Apache's
+ * leader, whose queue for a learner has no bound, never waits for this process to load a snapshot or to apply
+ * transactions. The reader gets all bytes before it hears of the end of the connection.
+ */
+export class SpooledSocket extends Duplex implements PacketStream {
+  /** All bytes that have come from the socket. */
+  receivedBytes = 0;
+  readonly #socket: Socket;
+  readonly #path: string;
+  readonly #host: SpoolHost;
+  #file: number | null = null;
+  /** The bytes of the file from `#readAt` to `#writeAt` wait. */
+  #readAt = 0;
+  #writeAt = 0;
+  #turnBytes = 0;
+  #isWanted = false;
+  #isTurnAsked = false;
+  #isSocketOver = false;
+  #endTimer: NodeJS.Timeout | undefined;
+
+  /** @param path Where the file is made. It has this name for a moment only. */
+  constructor(socket: Socket, path: string, host: SpoolHost) {
+    super();
+    this.#socket = socket;
+    this.#path = path;
+    this.#host = host;
+    socket.on("data", (chunk: Buffer) => this.#guarded(() => this.#take(chunk)));
+    socket.on("error", () => undefined);
+    socket.on("close", () => {
+      this.#isSocketOver = true;
+      this.#askTurn();
+    });
+  }
+
+  /** Bytes in the file that the reader has not got yet. */
+  get waitingBytes(): number {
+    return this.#writeAt - this.#readAt;
+  }
+
+  setNoDelay(isOn: boolean): void {
+    this.#socket.setNoDelay(isOn);
+  }
+
+  setKeepAlive(isOn: boolean, afterMs: number): void {
+    this.#socket.setKeepAlive(isOn, afterMs);
+  }
+
+  #take(chunk: Buffer): void {
+    this.receivedBytes += chunk.length;
+    this.#askTurn();
+    if (this.waitingBytes === 0 && this.#isWanted && this.#turnBytes < turnBytesMax) this.#pass(chunk);
+    else {
+      writeWhole(this.#opened(), chunk, this.#writeAt);
+      this.#writeAt += chunk.length;
+    }
+    this.#host.received();
+  }
+
+  #opened(): number {
+    if (this.#file !== null) return this.#file;
+    this.#file = openSync(this.#path, "w+", 0o600);
+    // Nothing is left then, however the process ends.
+    rmSync(this.#path);
+    return this.#file;
+  }
+
+  #pass(chunk: Buffer): void {
+    this.#turnBytes += chunk.length;
+    this.#isWanted = false;
+    // `_read` may be called in between.
+    if (this.push(chunk)) this.#isWanted = true;
+  }
+
+  #askTurn(): void {
+    if (this.#isTurnAsked) return;
+    this.#isTurnAsked = true;
+    setImmediate(() => this.#guarded(() => this.#turn()));
+  }
+
+  #turn(): void {
+    this.#isTurnAsked = false;
+    this.#turnBytes = 0;
+    if (this.waitingBytes === 0) return this.#endIfOver();
+    if (!this.#isWanted) return;
+    const piece = Buffer.allocUnsafe(Math.min(this.waitingBytes, turnBytesMax));
+    const length = readSync(this.#opened(), piece, 0, piece.length, this.#readAt);
+    this.#readAt += length;
+    if (this.waitingBytes === 0) {
+      ftruncateSync(this.#opened());
+      this.#readAt = this.#writeAt = 0;
+    }
+    this.#askTurn();
+    this.#pass(piece.subarray(0, length));
+  }
+
+  #endIfOver(): void {
+    if (!this.#isSocketOver) return;
+    clearTimeout(this.#endTimer);
+    if (this.readableLength === 0 && !this.#host.isBusy()) this.push(null);
+    else this.#endTimer = setTimeout(() => this.#askTurn(), endLookMs);
+  }
+
+  #guarded(run: () => void): void {
+    if (this.destroyed) return;
+    try {
+      run();
+    } catch (error) {
+      this.destroy();
+      this.#host.failed(error);
+    }
+  }
+
+  override _read(): void {
+    this.#isWanted = true;
+    if (this.waitingBytes > 0) this.#askTurn();
+  }
+
+  override _write(chunk: Buffer, _encoding: string, done: () => void): void {
+    // The writer uses its bytes again.
+    if (this.#socket.writable) this.#socket.write(Buffer.from(chunk));
+    done();
+  }
+
+  override _destroy(error: Error | null, done: (error: Error | null) => void): void {
+    this.#socket.destroy();
+    clearTimeout(this.#endTimer);
+    if (this.#file !== null) closeSync(this.#file);
+    this.#file = null;
+    done(error);
+  }
+}
