@@ -25,7 +25,14 @@ if [ ! -f "$config" ]; then
     id=$(cat "$data/myid")
     case $ZOO_SERVERS in
       *"server.$id="*) ;;
-      *) scaling="$scaling server.$id=$(echo "$ZABRA_MEMBER_ADDRESS" | sed "s/{id}/$id/g; s/{ordinal}/$((id - 1))/g")" ;;
+      *)
+        # Data without a list is of an ensemble that had another ZOO_SERVERS. Two lists could elect two leaders.
+        if [ -n "$(find "$data" -maxdepth 2 -name 'snapshot.*')" ] && [ -z "$(find "$data" -maxdepth 1 -name 'zoo.cfg.dynamic.*')" ]; then
+          echo "ZOO_SERVERS lacks server.$id, and $data has data without a list of members; write the list that the ensemble ran with into ZOO_SERVERS, or empty the volumes of this server if it never was a member" >&2
+          exit 2
+        fi
+        scaling="$scaling server.$id=$(echo "$ZABRA_MEMBER_ADDRESS" | sed "s/{id}/$id/g; s/{ordinal}/$((id - 1))/g")"
+        ;;
     esac
   fi
   # ZOO_SERVERS and ZOO_CFG_EXTRA are lines with blanks between them.

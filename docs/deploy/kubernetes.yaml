@@ -138,7 +138,7 @@ spec:
               value: zookeeper
             - name: ZABRA_MEMBER_ADDRESS
               value: zookeeper-{ordinal}.zookeeper-members:2888:3888;2181
-            # Whom an empty pod asks for the members, and the members of volumes that have no list. Leave it as it is.
+            # Whom an empty pod asks for the members. Never change it: an ensemble that has data keeps the list that it began with.
             - name: ZOO_SERVERS
               value: >-
                 server.1=zookeeper-0.zookeeper-members:2888:3888;2181

@@ -59,7 +59,11 @@ export class MemberKeeper {
     const { ensemble, source, serverOf } = this.#scaling;
     const { log, life, machines } = this.#context;
     const own = (): bigint[] => ownMembers(this.#peer.config, serverOf);
-    const isOut = (): boolean => !own().includes(ensemble.sid);
+    // One that only the proposed list has is about to be a member.
+    const isOut = (): boolean =>
+      this.#peer.config.servers.has(ensemble.sid)
+        ? !own().includes(ensemble.sid)
+        : this.#peer.addressesOf(ensemble.sid) === null;
     const wasOut = isOut();
     const untilMs = steadyMs() + leaveMsMax;
     for (let askedMs = -Infinity; life.state === "serving"; await delay(glanceMs)) {
@@ -139,9 +143,6 @@ export class MemberKeeper {
   #propose({ kind, sid, config }: MemberStep): void {
     const { life, log, clock, turn } = this.#context;
     if (life.state !== "serving" || !this.#leads() || this.#peer.config.version !== config.version) return;
-    log.info(
-      `${kind === "add" ? "adding" : "removing"} server ${sid}: the members are to be ${named([...config.servers.keys()])}`,
-    );
     const body = ReconfigRequest.encode({
       joiningServers: null,
       leavingServers: null,
@@ -155,6 +156,9 @@ export class MemberKeeper {
       undefined,
     );
     turn.request();
+    log.info(
+      `${kind === "add" ? "adding" : "removing"} server ${sid}: the members are to be ${named([...config.servers.keys()])}`,
+    );
   }
 
   #trouble(replicas: number): Trouble | null {

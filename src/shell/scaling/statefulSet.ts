@@ -39,7 +39,7 @@ export class StatefulSet implements SizeSource {
     return pod === null || field(pod, "metadata", "deletionTimestamp") !== undefined;
   }
 
-  /** A claim has the name of its template, followed by that of its pod. */
+  /** A claim has the name of its template, a word without hyphen, followed by that of its pod. */
   async highestWithVolume(): Promise<number> {
     const claims = field(await this.#get("api/v1", "persistentvolumeclaims"), "items");
     if (!Array.isArray(claims)) throw new ZabraError("the API server names no volume claims", "see its log");

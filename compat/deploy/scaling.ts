@@ -1,0 +1,243 @@
+/**
+ * Scales the StatefulSet of docs/deploy/kubernetes.yaml without Kubernetes, while clients write, and kills pods in the
+ * middle of a change. After each check, every pod has every acknowledged write.
+ *
+ *   npx tsx compat/deploy/scaling.ts [--all] [--only text]
+ *
+ * `--all` adds each kill at each step of 3 → 5 → 3 and 3 → 1 → 3, and what cannot be done. The ensemble then begins as
+ * one without reconfigurations.
+ */
+import { mkdtempSync, readFileSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { parseArgs } from "node:util";
+import { connect, NoAuthError } from "../../src/client/node/nodeClient.ts";
+import { check, end, fail } from "../ensemble/checks.ts";
+import { pause } from "../ensemble/members.ts";
+import { enterNamespace } from "../ensemble/namespaces.ts";
+import type { Pod } from "./pod.ts";
+import { Pods, until } from "./pods.ts";
+import { armKill, victims, type Kill } from "./scalingKills.ts";
+import { WriteLoad } from "./scalingLoad.ts";
+
+const { values } = parseArgs({
+  options: { all: { type: "boolean" }, only: { type: "string", default: "" } },
+});
+
+enterNamespace();
+const folder = mkdtempSync(join(tmpdir(), "zabra-scaling-"));
+const pods = new Pods(folder);
+const port = await pods.open();
+const { api } = pods;
+const [first, second, third] = pods.all;
+const load = new WriteLoad();
+/** Pods that are not started, as if no node had room for them. */
+const pending = new Set<Pod>();
+
+/** Does what the controller of the StatefulSet and the kubelet do. */
+async function control(): Promise<never> {
+  for (; ; await pause(50))
+    for (const pod of pods.all) {
+      if (!pods.wanted.includes(pod)) {
+        if (pod.phase === "running") pod.stop().catch(fail);
+      } else if (!pod.runs && !pending.has(pod)) await pod.start();
+    }
+}
+
+const settled = (): Promise<void> => until(`there are ${api.replicas} members`, () => pods.isSettled);
+const count = (text: string): number => pods.lines.filter(({ line }) => line.includes(text)).length;
+
+function troubleOf(pod: Pod): string {
+  try {
+    return readFileSync(pod.path("/data/members.trouble"), "utf8");
+  } catch {
+    return "";
+  }
+}
+
+/** Waits until the log of a pod and its doctor both say all of this. */
+async function told(pod: Pod, ...words: readonly string[]): Promise<void> {
+  const says = (text: string): boolean => words.every((word) => text.includes(word));
+  await until(`${pod.name} notes ${words.join(" … ")}`, () => says(troubleOf(pod)));
+  await until("the log says so", () => pods.lines.some((each) => each.pod === pod && says(each.line)));
+  const diagnosis = await pod.exec("zabra", "doctor", "/conf/zoo.cfg");
+  if (!says(diagnosis)) throw new Error(`the doctor says:\n${diagnosis}`);
+}
+
+async function scale(replicas: number): Promise<void> {
+  api.replicas = replicas;
+  await settled();
+}
+
+/** Deletes pods at once, and runs `between` before they come back. */
+async function without(some: readonly Pod[], between: () => void | Promise<void>): Promise<void> {
+  for (const pod of some) pending.add(pod);
+  await Promise.all(some.map((pod) => pod.stop("SIGKILL")));
+  await between();
+  for (const pod of some) pending.delete(pod);
+}
+
+const loseVolumes = (...some: readonly Pod[]): Promise<void> =>
+  without(some, () => some.forEach((pod) => pod.loseVolumes()));
+
+async function scaleWithKill(replicas: number, kill: Kill): Promise<string> {
+  const state = armKill(pods, kill);
+  api.replicas = replicas;
+  // Killed on their way out, two of three leave no majority. The one that stays says what to do.
+  const isStuck = (): boolean =>
+    replicas === 1 && troubleOf(first).includes("there is no leader that could remove");
+  await until("the kill", () => state() !== "waiting");
+  await until("it settles or says why not", () => pods.isSettled || isStuck());
+  if (!isStuck()) return state();
+  await told(first, "kubectl scale statefulset/zookeeper --replicas=");
+  await scale(Number(/--replicas=(\d)/.exec(troubleOf(first))?.[1]));
+  await scale(replicas);
+  return `${state()}, and needed the advice`;
+}
+
+async function checkUnderLoad(name: string, run: () => Promise<string | void>): Promise<void> {
+  if (!name.includes(values.only)) return;
+  await check(name, async () => {
+    const [startMs, { size }, { unanswered }] = [performance.now(), load.acknowledged, load];
+    load.longestGapMs = 0;
+    const remark = await run();
+    await settled();
+    await load.expectAllIn(pods.wanted);
+    process.stdout.write(
+      `${name}: ${Math.round((performance.now() - startMs) / 1000)} s, ${load.acknowledged.size - size} writes, ` +
+        `${load.unanswered - unanswered} without an answer, longest gap ${Math.round(load.longestGapMs)} ms${remark ? `; ${remark}` : ""}\n`,
+    );
+  });
+  // The checks build on each other.
+  if (!pods.isSettled) await scale(3).catch(() => end(folder));
+}
+
+const checkKill = (there: number, kill: Kill): Promise<void> =>
+  checkUnderLoad(
+    `3 → ${there} → 3, ${kill.victim} killed at step ${kill.step}${kill.isHeld ? ", held open" : ""}`,
+    async () => [await scaleWithKill(there, kill), await scaleWithKill(3, kill)].join(" / "),
+  );
+
+const { variables } = pods;
+if (values.all === true)
+  pods.variables = Object.fromEntries(
+    Object.entries(variables).filter(([name]) => !name.startsWith("ZABRA_")),
+  );
+void control();
+await until("all are ready", () => pods.wanted.every(({ isReady }) => isReady));
+await load.start(port);
+if (values.all === true) {
+  pods.variables = variables;
+  for (const pod of pods.wanted.toReversed()) {
+    await pod.stop();
+    await until("it is ready", () => pod.isReady);
+  }
+}
+await checkUnderLoad("three pods are members", settled);
+
+await checkUnderLoad("3 → 5 → 3: the pods leave before they stop, and sessions last", async () => {
+  await scale(5);
+  await load.expectAllIn(pods.wanted);
+  await scale(3);
+  if (count("has left the ensemble") !== 2) throw new Error("not both have left first");
+  if (load.errors.length > 0) throw new Error(load.errors[0]);
+  pods.expectNoErrors();
+  const diagnosis = await third.exec("zabra", "doctor", "/conf/zoo.cfg");
+  if (/member/.test(diagnosis.split("\nnote: ")[0]) || diagnosis === "")
+    throw new Error(`the doctor says:\n${diagnosis}`);
+});
+
+await checkUnderLoad("a client may not change the members", async () => {
+  await using client = await connect(`${first.address}:2181`);
+  const error: unknown = await client.reconfigure({ leave: [3] }).catch((thrown: unknown) => thrown);
+  if (!(error instanceof NoAuthError)) throw new Error(`the answer is ${String(error)}`);
+});
+
+await checkUnderLoad("0 is a stop, and new pods go on with five members", async () => {
+  await scale(5);
+  const removed = count("removing server");
+  await scale(0);
+  await scale(5);
+  if (count("removing server") !== removed) throw new Error("a member was removed");
+  // Two of the first list are empty, and the third is away.
+  await without([third], async () => {
+    await loseVolumes(first, second);
+    await until("they hear of the members", () =>
+      [first, second].every((pod) => pod.members() === "1,2,3,4,5"),
+    );
+  });
+  await settled();
+  await scale(3);
+});
+
+await checkUnderLoad("3 → 1 → 3, and the two that come back are empty", async () => {
+  await scale(1);
+  await without([first], async () => {
+    await loseVolumes(second, third);
+    api.replicas = 3;
+    const looks = count("LOOKING");
+    await until("both look for a leader", () => count("LOOKING") >= looks + 2);
+    // Far longer than an election between them would take.
+    await pause(2000);
+    if (second.isReady || third.isReady) throw new Error("they have founded an ensemble");
+  });
+});
+
+if (values.all !== true) await checkKill(5, { step: 1, victim: "leader", isHeld: true });
+else {
+  await checkUnderLoad("an API server that refuses changes nothing, and the pods say so", async () => {
+    api.refusal = 403;
+    await third.stop();
+    await told(first, "answers 403", "the Role");
+    if (first.members() !== "1,2,3") throw new Error("the members have changed");
+    api.refusal = null;
+    await until("the note is gone", () => troubleOf(first) === "");
+  });
+  await checkUnderLoad(
+    "a pod that does not start is named, and a member within the number stays",
+    async () => {
+      await without([third, pods.all[4]], async () => {
+        api.replicas = 5;
+        await told(first, "asks for 5", "do not include server 5");
+        if (first.members() !== "1,2,3,4") throw new Error(`the members are ${first.members()}`);
+      });
+      await settled();
+      await scale(3);
+    },
+  );
+  await checkUnderLoad("two of three lose their volumes, and wait for a decision", async () => {
+    // Without the first, each write needs the third, which so has all that are acknowledged.
+    await without([first], async () => {
+      await load.expectAllIn([third]);
+      first.loseVolumes();
+      await loseVolumes(second);
+    });
+    await told(third, "lost their data: servers 1, 2", "touch /data/initialize in server 1 and no other");
+    if (pods.all.some(({ isReady }) => isReady)) throw new Error("a pod is ready");
+    await without([first], () => writeFileSync(first.path("/data/initialize"), ""));
+  });
+  await checkUnderLoad("an empty pod alone founds nothing beside the volumes of others", async () => {
+    await scale(0);
+    first.loseVolumes();
+    api.replicas = 1;
+    await told(first, "founds no ensemble", "no answer from servers 2, 3");
+    api.replicas = 3;
+  });
+  for (const there of [5, 1])
+    for (const step of [1, 2])
+      for (const victim of victims)
+        for (const isHeld of [true, false]) await checkKill(there, { step, victim, isHeld });
+}
+
+await check("there was one ensemble, with one leader in each epoch", async () => {
+  await load.stop();
+  const epochs = pods.lines.flatMap(({ line }) => /leader in epoch (\d+)/.exec(line)?.[1] ?? []);
+  if (epochs.length === 0 || new Set(epochs).size < epochs.length)
+    throw new Error(`epochs: ${epochs.join()}`);
+  const founded = count("this one founds the ensemble");
+  if (founded !== (values.all === true ? 0 : 1)) throw new Error(`${founded} were founded`);
+});
+process.stdout.write(
+  `${load.acknowledged.size} writes were acknowledged; ${load.errors.length} errors beside lost connections\n`,
+);
+await without(pods.all, () => end(folder));

@@ -1,0 +1,80 @@
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { expect } from "chai";
+import { loadConfig } from "../../../../src/shell/config/loadConfig.ts";
+import { readScaling, type Scaling } from "../../../../src/shell/scaling/scalingSettings.ts";
+import { TroubleNote } from "../../../../src/shell/scaling/troubleNote.ts";
+import { withScalingFinding } from "../../../../src/tools/doctor/scalingFindings.ts";
+
+describe("members that follow a number", () => {
+  let folder = "";
+  beforeEach(() => (folder = mkdtempSync(join(tmpdir(), "zabra-scaling-"))));
+  afterEach(() => rmSync(folder, { recursive: true, force: true }));
+
+  const needed = ["reconfigEnabled=true", "standaloneEnabled=false", "db.autocreate=false"];
+  const servers = [1, 2, 3].map((id) => `server.${id}=zoo${id}:2888:3888;2181`);
+
+  function read(variables: Record<string, string> = {}, keys = needed): Scaling {
+    const file = join(folder, "zoo.cfg");
+    writeFileSync(join(folder, "myid"), "1");
+    writeFileSync(file, [`dataDir=${folder}`, "initLimit=5", "syncLimit=2", ...servers, ...keys].join("\n"));
+    const env = {
+      ZABRA_MEMBER_ADDRESS: "zoo{id}:2888:3888;2181",
+      ZABRA_REPLICAS_FILE: join(folder, "replicas"),
+      ZOO_SERVERS: servers.join(" "),
+      ...variables,
+    };
+    return readScaling(loadConfig({ file, env }).config, env);
+  }
+
+  it("are refused without each of the keys that make them safe", () => {
+    for (const key of needed)
+      expect(() =>
+        read(
+          {},
+          needed.filter((each) => each !== key),
+        ),
+      ).to.throw(key);
+  });
+
+  it("are refused with variables that cannot work", () => {
+    expect(() => read({ ZABRA_MEMBER_ADDRESS: "zoo:2888:3888" })).to.throw("is the same for all servers");
+    expect(() => read({ ZABRA_MEMBER_ADDRESS: "zoo{id}:2888:3888:observer" })).to.throw("remove :observer");
+    expect(() => read({ ZABRA_STATEFULSET: "zoo" })).to.throw("set either");
+    expect(() => read({ ZABRA_STATEFULSET: "../zoo", ZABRA_REPLICAS_FILE: "" })).to.throw("is no name");
+  });
+
+  it("go by the list in dataDir, whatever list zoo.cfg has", () => {
+    writeFileSync(join(folder, "zoo.cfg.dynamic.100000005"), `# instead of the list of old\n${servers[0]}\n`);
+    expect([...read().ensemble.config.votingMembers]).to.deep.equal([1n]);
+  });
+
+  it("lose nobody by a file that is missing or has no number", async () => {
+    const { source } = read();
+    expect([await source.replicas([1n]), await source.replicas([1n, 5n])]).to.deep.equal([3, 5]);
+    writeFileSync(source.name, "");
+    expect(await source.replicas([1n]).catch(String)).to.include("is no number of servers");
+    writeFileSync(source.name, "1\n");
+    expect(await source.replicas([1n, 5n])).to.equal(1);
+  });
+
+  it("tell a trouble that lasts to the log once, and to the doctor until it is over", () => {
+    const warnings: unknown[] = [];
+    const log = { info: () => undefined, warn: (text: unknown) => void warnings.push(text) };
+    const trouble = { reason: "it is stuck", advice: "push it" };
+    new TroubleNote(folder, log, 3_600_000).set(trouble);
+    expect(withScalingFinding([], folder)).to.deep.equal([]);
+    const note = new TroubleNote(folder, log, 0);
+    note.set(trouble);
+    note.set(trouble);
+    expect(warnings).to.deep.equal(["it is stuck; push it"]);
+    expect(withScalingFinding([], folder)[0]).to.include({
+      cause: "it is stuck",
+      next: "push it",
+      weight: "todo",
+    });
+    note.set(null);
+    expect(withScalingFinding([], folder)).to.deep.equal([]);
+  });
+});
