@@ -89,6 +89,7 @@ wanted ensemble && part npx tsx compat/ensemble/manyAddresses.ts
 # The other lane takes its share of the processor, so the members may need longer than 5 s.
 wanted ensemble && part npx tsx compat/ensemble/newAddresses.ts --lag 6000 --most 10000
 wanted ensemble && part npx tsx compat/ensemble/scale.ts
+wanted ensemble && part npx tsx compat/deploy/scaling.ts --all
 wanted ensemble && part npm run --silent compat:stalls
 wanted ensemble && part npm run --silent compat:migrate
 wanted ensemble && part npm run --silent compat:migrate -- --voters 5 --observers 2 --from apache
