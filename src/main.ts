@@ -33,13 +33,7 @@ async function main(): Promise<number> {
     }
     case "bench": {
       const { runBench } = await import("./shell/cli/bench.ts");
-      const stopped = new AbortController();
-      // Only the first signal stops the benchmark in good order. A second one ends the process at once.
-      for (const signal of stopSignals) process.once(signal, () => stopped.abort());
-      // The reader of the output is gone, as with `| head`. The benchmark stops, and still deletes what it
-      // created on the server.
-      process.stdout.on("error", () => stopped.abort());
-      return runBench(command.options, process.stdout, process.stderr, stopped.signal);
+      return runBench(command.options, process.stdout, process.stderr, benchStop());
     }
     case "healthcheck": {
       const { runHealthcheck } = await import("./shell/cli/healthcheck.ts");
@@ -70,6 +64,17 @@ async function main(): Promise<number> {
       return runStatus(command, process.stdout, process.stderr);
     }
   }
+}
+
+/** Returns the signal that stops a benchmark in good order. */
+function benchStop(): AbortSignal {
+  const stopped = new AbortController();
+  // A second signal ends the process at once.
+  for (const signal of stopSignals) process.once(signal, () => stopped.abort());
+  // The reader of the output is gone, as with `| head`. The benchmark stops, and still deletes what it
+  // created on the server.
+  process.stdout.on("error", () => stopped.abort());
+  return stopped.signal;
 }
 
 // The build wraps this module in a function that is not async (scripts/bundle.mjs), so `await` is not allowed

@@ -33,7 +33,7 @@ export function keepCommitted(
 export interface GuestWitness {
   /** A transaction is applied to the tree. `isExact`: the tree has no part of a later one. */
   applied(proposed: Proposed, isExact: boolean): void;
-  /** Returns the list of members to go by, given one of the ensemble. Its version is 0: no voter adopts it. */
+  /** Returns the list to go by, given one of the ensemble. Its version is 0, so no voter adopts it. */
   membersBy(config: QuorumConfig): QuorumConfig;
 }
 

@@ -2,18 +2,17 @@ import type { Socket } from "node:net";
 import type { Notification } from "../../../protocol/records/election.ts";
 import type { GuestWitness, PeerData } from "../../core/peer/peerData.ts";
 import type { MasterLink } from "../../core/peer/peerPorts.ts";
+import type { QuorumPeer } from "../../core/peer/quorumPeer.ts";
 import type { GuestProof } from "../../core/stats/feedForm.ts";
 import type { ServerContext } from "../running/serverContext.ts";
-import type { MemberInputs } from "./memberHost.ts";
 import type { PacketStream } from "./packetSocket.ts";
-import type { PeerTransport } from "./peerTransport.ts";
 
 /** The server of a guest, once its data is loaded. */
 export interface GuestServer {
   readonly context: ServerContext;
   readonly data: PeerData;
-  readonly member: MemberInputs;
-  readonly transport: PeerTransport;
+  /** See `MemberInputs`. */
+  readonly member: { readonly peer: QuorumPeer; input(run: () => void): void };
 }
 
 /**

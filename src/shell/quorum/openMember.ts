@@ -72,7 +72,7 @@ export async function openMember(
     { storage, fileSystem },
     host(data),
   );
-  guest?.opened({ context, data, member, transport });
+  guest?.opened({ context, data, member });
   return member;
 }
 

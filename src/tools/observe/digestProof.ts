@@ -23,8 +23,8 @@ interface Doubt {
  * Apache's leader predicts each digest from the one before, for as long as any write is in flight. So one
  * false prediction spoils all digests until the leader rests. A mismatch is excused if a known fault explains
  * it, or if the run may have begun earlier. The excuse ends when the leader has rested. A sync shows that: if
- * no transaction comes before its answer, none was in flight. The trees differ if a mismatch has no excuse, is
- * not the only one, and no digest fits for two seconds.
+ * no transaction comes before its answer, none was in flight. The trees differ if a mismatch has no excuse,
+ * is not the only one, and no digest fits for two seconds.
  */
 export class DigestProof {
   /** Transactions after which the tree had the leader's digest. */

@@ -87,7 +87,7 @@ async function asksForLogin(port: DialTarget, sid: bigint): Promise<boolean> {
   );
   const outcome = await tried(socket, "data");
   const answer: unknown = Array.isArray(outcome) ? outcome[0] : null;
-  return answer instanceof Uint8Array && answer.length >= 8 && nextIsQuorumAuth(new JuteReader(answer));
+  return Buffer.isBuffer(answer) && answer.length >= 8 && nextIsQuorumAuth(new JuteReader(answer));
 }
 
 /** Waits for an event and closes the socket. Resolves with the arguments of the event, or with the error. */

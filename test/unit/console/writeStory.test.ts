@@ -51,6 +51,21 @@ describe("The story of a write", () => {
     expect([client, zxid]).to.deep.equal([{ session: txn.session, at: 1 }, txn.zxid]);
   });
 
+  it("has no times and no order of acks on an observer, which hears neither", () => {
+    const { scenes, isOpen } = writeStory({ ...txn, steps: [] }, [...three, member(254, "observer")], null);
+    expect(isOpen).to.equal(false);
+    expect(scenes.map(({ chapter }) => chapter)).to.deep.equal([
+      "Request",
+      "Proposal",
+      "Ack",
+      "Commit",
+      "Reply",
+    ]);
+    expect(scenes.map(({ afterMs }) => afterMs)).to.deep.equal([null, null, null, null, null]);
+    expect(scenes[2].messages).to.deep.equal([]);
+    expect(scenes[3].messages.at(-1)).to.include({ to: 254, label: "INFORM" });
+  });
+
   it("shows on each card what that member has", () => {
     const { scenes } = writeStory(txn, three, 1);
     const entries = scenes.map(({ marks }) =>

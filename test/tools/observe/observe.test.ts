@@ -1,0 +1,204 @@
+import { expect } from "chai";
+import { spawn } from "node:child_process";
+import { once } from "node:events";
+import {
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { createInterface } from "node:readline";
+import { connect, type ZooKeeper } from "../../../src/client/node/nodeClient.ts";
+import { startServer } from "../../../src/index.ts";
+import { FeedReader } from "../../console/feedReader.ts";
+import { TestEnsemble, word } from "../../ensemble/testEnsemble.ts";
+import { programWords } from "../../support/programWords.ts";
+import { createBody, RawClient, text } from "../../support/rawClient.ts";
+
+type Line = Readonly<Record<string, string | number | undefined>>;
+
+/** The command as a process. */
+class Observer {
+  readonly lines: Line[] = [];
+  readonly ended: Promise<{ code: number | null; stderr: string }>;
+  /** Resolves when standard error has a text. */
+  readonly complains: Promise<unknown>;
+  readonly #child;
+  readonly #output;
+
+  constructor(address: string, folder: string, ...more: string[]) {
+    const words = ["observe", address, "--data-dir", folder, "--port", "0", "--admin-port", "0", ...more];
+    const child = spawn(process.execPath, [...programWords, ...words], { stdio: ["ignore", "pipe", "pipe"] });
+    this.#child = child;
+    this.#output = createInterface(child.stdout).on("line", (line) =>
+      this.lines.push(JSON.parse(line) as Line),
+    );
+    let stderr = "";
+    child.stderr.on("data", (chunk: Buffer) => (stderr += chunk.toString()));
+    this.complains = once(child.stderr, "data");
+    this.ended = once(child, "close").then(() => ({ code: child.exitCode, stderr }));
+  }
+
+  /** Resolves with the first line that passes, now or later. */
+  async line(passes: (line: Line) => boolean = () => true): Promise<Line> {
+    const gone = this.ended.then(({ stderr }) => stderr);
+    for (;;) {
+      const found = this.lines.find(passes);
+      if (found !== undefined) return found;
+      const next = await Promise.race([once(this.#output, "line"), gone]);
+      if (typeof next === "string" && !this.lines.some(passes)) throw new Error(`it has ended: ${next}`);
+    }
+  }
+
+  stop(): Observer["ended"] {
+    this.#child.kill("SIGTERM");
+    return this.ended;
+  }
+}
+
+const portOf = (address: Line[string]): number => Number(/:(\d+)\/?$/.exec(String(address))?.[1]);
+
+describe("zabra observe", function () {
+  this.timeout(60_000);
+  let parent: string;
+  let folder: string;
+  let ensemble: TestEnsemble;
+  let zk: ZooKeeper;
+  const observers: Observer[] = [];
+
+  function observe(address = ensemble.member(1).connectString, ...more: string[]): Observer {
+    observers.push(new Observer(address, folder, ...more));
+    return observers[observers.length - 1];
+  }
+
+  async function expectRefusal({ ended, lines }: Observer, sentence: RegExp): Promise<void> {
+    const { code, stderr } = await ended;
+    expect(stderr).to.match(sentence);
+    expect([code, stderr.trimEnd().split("\n").length, lines]).to.deep.equal([1, 1, []]);
+  }
+
+  beforeEach(async () => {
+    parent = mkdtempSync(join(tmpdir(), "zabra-observe-"));
+    folder = join(parent, "new", "folder");
+    ensemble = await TestEnsemble.make(3, [], { forceSnapshotSync: true });
+    await ensemble.start();
+    zk = await connect(ensemble.member(1).connectString, { sessionTimeoutMs: 60_000 });
+    await zk.create("/app", "text");
+  });
+  afterEach(async () => {
+    await Promise.all(observers.splice(0).map((observer) => observer.stop()));
+    await zk.close();
+    await ensemble.end();
+    rmSync(parent, { recursive: true, force: true });
+  });
+
+  it("compares and shows the writes of others, and takes nothing of its own clients to the ensemble", async () => {
+    const observer = observe();
+    const first = await observer.line();
+    expect(first).to.include({ id: 254, leader: (await ensemble.leader()).sid, proof: "digests" });
+    expect(statSync(folder).mode & 0o777).to.equal(0o700);
+    const before = await zk.set("/app", "first");
+    const client = await RawClient.open(portOf(first["connectString"]));
+    await client.connect();
+    const feed = await FeedReader.open(portOf(first["console"]), client);
+    expect((await feed.next("server")).guest).to.include({ by: "digests" });
+    // The refusal waits for the sync before it.
+    client.send(1, 9, text("/"));
+    client.send(2, 1, createBody("/mine"));
+    expect([await client.next(), await client.next()].map((reply) => [reply?.xid, reply?.err])).to.deep.equal(
+      [
+        [1, 0],
+        [2, -119],
+      ],
+    );
+    const after = await zk.set("/app", "second");
+    expect(after.mzxid - before.mzxid).to.equal(1n);
+    expect(await feed.next("txn")).to.deep.include({ path: "/app", steps: [] });
+    const answer = await fetch(`${String(first["console"])}commands/hot_paths`);
+    expect(((await answer.json()) as { paths: object[] }).paths[0]).to.include({ path: "/app", writes: 2 });
+    const shed = await fetch(`${String(first["console"])}commands/shed_connections`, { method: "POST" });
+    expect(shed.status).to.equal(403);
+    feed.web.terminate();
+    client.close();
+    expect(await observer.stop()).to.deep.equal({ code: 0, stderr: "" });
+    expect(observer.lines.at(-1)).to.deep.equal({ end: "stopped", compared: 2, differ: 0 });
+  });
+
+  it("does not take over a session of the ensemble, nor call it expired", async () => {
+    const first = await observe().line();
+    const own = await RawClient.open(ensemble.member(2).port);
+    await own.connect();
+    const moved = await RawClient.open(portOf(first["connectString"]));
+    expect(await moved.connect(30_000, own.sessionId, own.password)).to.equal(false);
+    expect((await own.ask(1, 1, createBody("/still"))).err).to.equal(0);
+    own.close();
+  });
+
+  it("takes one more snapshot within an hour, and then waits", async () => {
+    for (let i = 0; i < 2; i++) {
+      const observer = observe();
+      await observer.line();
+      await observer.stop();
+    }
+    const third = observe();
+    await third.complains;
+    expect((await third.stop()).stderr).to.match(/one an hour is the limit: waiting until/);
+    expect(third.lines).to.deep.equal([{ end: "stopped", compared: 0, differ: 0 }]);
+  });
+
+  it("ends with 22 if its tree is not the one that it has left, without a snapshot, and again", async () => {
+    const first = observe();
+    await first.line();
+    await first.stop();
+    const file = join(folder, "observe.json");
+    writeFileSync(file, readFileSync(file, "utf8").replace('"digest":"0x', '"digest":"0x1'));
+    const files = readdirSync(join(folder, "version-2"));
+    for (let i = 0; i < 2; i++) {
+      const observer = observe();
+      expect((await observer.ended).code).to.equal(22);
+      expect(observer.lines.at(-1)).to.include({ event: "different" });
+    }
+    expect(readdirSync(join(folder, "version-2"))).to.deep.equal(files);
+  });
+
+  it("gives up on a tree above --max-snapshot, and leaves no folder", async () => {
+    await zk.create("/large", new Uint8Array(900_000));
+    await expectRefusal(observe(undefined, "--max-snapshot", "100k"), /larger than .* raise --max-snapshot/);
+    expect(readdirSync(parent)).to.deep.equal([]);
+  });
+
+  it("refuses a lone server, a folder in use, a member's folder, and another history", async () => {
+    const lone = await startServer();
+    await expectRefusal(observe(lone.connectString), /alone.*zabra backup/).finally(() => lone.stop());
+    expect(existsSync(folder)).to.equal(false);
+    const running = observe();
+    const first = await running.line();
+    await expectRefusal(observe(), /is in use/);
+    expect(await word(portOf(first["connectString"]), "ruok")).to.equal("imok");
+    await running.stop();
+    // The same addresses, with new data.
+    const czxid = async (): Promise<bigint> => (await zk.get("/app")).stat.czxid;
+    const old = await czxid();
+    // A history with a later epoch could be the old one, in which /app was made again.
+    do {
+      await zk.close();
+      await Promise.all(ensemble.members.map((member) => member.stop()));
+      for (const member of ensemble.members) rmSync(member.folder, { recursive: true });
+      await ensemble.start();
+      zk = await connect(ensemble.member(1).connectString);
+      await zk.create("/app", "text");
+    } while ((await czxid()) > old);
+    await expectRefusal(observe(), /data of another ensemble/);
+    folder = join(parent, "member");
+    mkdirSync(folder);
+    writeFileSync(join(folder, "myid"), "1");
+    await expectRefusal(observe(), /belongs to a server/);
+    expect(readdirSync(folder)).to.deep.equal(["myid"]);
+  });
+});
