@@ -64,8 +64,11 @@ class WriteTeller {
   constructor(txn: TxnEvent, members: readonly Member[], via: number | null) {
     this.#txn = txn;
     this.#voters = votersOf(members);
-    this.#present = members.filter(({ role }) => role !== "gone").map(({ id }) => id);
+    // An observer does not know which followers were there.
+    const isUnknown = ({ role }: Member): boolean => txn.steps.length === 0 && role === "unknown";
+    this.#present = members.filter((each) => each.role !== "gone" && !isUnknown(each)).map(({ id }) => id);
     for (const { id, role } of members) if (role === "gone") this.#marks.set(id, { isGone: true });
+    for (const { id } of members.filter(isUnknown)) this.#marks.set(id, { isUnknown: true });
     this.#leader =
       txn.steps.find(({ step }) => step !== "ack")?.id ??
       members.find(({ role }) => role === "leader")?.id ??

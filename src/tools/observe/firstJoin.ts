@@ -9,6 +9,8 @@ const lookMs = 20;
 /** When a start without an answer of the leader is examined, and when it is given up. */
 const examineMs = 3000;
 const patienceMs = 30_000;
+/** Connections that a leader may close while it is being elected. */
+const unansweredMax = 4;
 /** How long the first line waits for a sync, after which the first false digest has no excuse. */
 const restMsMax = 500;
 
@@ -70,6 +72,11 @@ async function findFault(guest: Observation, warning: string): Promise<ZabraErro
     // A machine that is slow has not failed.
     return guest.heardOf.size === heardCount && guest.leaderLink.called === null ? fault : null;
   }
+  if (guest.leaderLink.connectionCount > unansweredMax)
+    return impossible(
+      `server ${called.sid} hangs up without an answer, as Zabra does if another observer has the id ${ensemble.sid}`,
+      `stop that one, or write --id ${ensemble.sid - 1n}`,
+    );
   const { observerMasterPort } = ensemble;
   const addresses = voters
     .filter(({ sid }) => observerMasterPort !== null || sid === called.sid)

@@ -30,6 +30,8 @@ export class GentleLink implements MasterLink {
   called: { readonly sid: bigint; readonly port: LearnerPort } | null = null;
   /** Whether a leader has sent anything, on any connection. */
   wasAnswered = false;
+  /** Connections that a leader has accepted. */
+  connectionCount = 0;
   readonly #link: MasterLink;
   readonly #folder: ObservedFolder;
   readonly #bytesMax: number;
@@ -66,6 +68,7 @@ export class GentleLink implements MasterLink {
   /** Returns the stream that the packets of a new connection are read from. */
   stream(socket: Socket): SpooledSocket {
     const { path } = this.#folder;
+    this.connectionCount++;
     this.#spool = new SpooledSocket(socket, join(path, "received"), {
       received: () => this.#checkSize(),
       isBusy: () => this.#snapshot?.isStarved === false,

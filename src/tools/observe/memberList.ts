@@ -1,5 +1,6 @@
 import { QuorumConfig } from "../../core/quorum/quorumConfig.ts";
 import type { QuorumServer } from "../../core/quorum/quorumServer.ts";
+import { ZabraError } from "../../core/zabraError.ts";
 import { isLoopback, isWildcard } from "../../shell/config/listenAddress.ts";
 
 /** The highest id that fits into the id of a session beside those of TTL nodes. */
@@ -39,8 +40,16 @@ export class MemberList {
   readonly #named: readonly QuorumServer[];
   #config: QuorumConfig;
 
-  constructor(members: readonly QuorumServer[], named: readonly QuorumServer[]) {
-    this.sid = guestId(members);
+  /** Throws a `ZabraError` if the user has chosen an id that would disturb a member. */
+  constructor(members: readonly QuorumServer[], named: readonly QuorumServer[], id: bigint | null = null) {
+    const sid = id ?? guestId(members);
+    const rival = members.find((member) => member.sid === sid || (member.isParticipant && member.sid > sid));
+    if (rival !== undefined)
+      throw new ZabraError(
+        `--id ${sid} is not above that of member ${rival.sid}`,
+        `write ${guestId(members)}`,
+      );
+    this.sid = sid;
     this.#named = named;
     this.#config = new QuorumConfig([...members, this.#own], 0n);
   }

@@ -20,6 +20,7 @@ Run it on a server, not on a laptop: a machine that sleeps in the middle of a sn
   --for <time>            stop after so long, such as 90s, 30m, 8h or 7d
   --max-snapshot <size>   give up on a larger tree; 1g by default
   --server <id=host:port:port>  a member, as in 1=zk1:2888:3888; once for each, if the servers list none
+  --id <n>                its own id, above those of all voters; the highest free one up to 254 by default
   --config <file>         keys of zoo.cfg: TLS and logins between servers, observerMasterPort
   --admin-servers <urls>  AdminServers of the voters, or none; port 8080 where the client port is 2181
   --tls, --ca, --cert, --key, --auth, --auth-file, --client-configuration
@@ -47,6 +48,8 @@ export interface ObserveOptions {
   readonly snapshotBytesMax: number;
   /** Members that the user has named. */
   readonly servers: readonly QuorumServer[];
+  /** Null if the user has not chosen one. */
+  readonly id: bigint | null;
   readonly configFile: string | null;
   /** URLs. Null if the user has not said where they are. */
   readonly adminServers: readonly string[] | null;
@@ -60,6 +63,7 @@ const kinds = {
   host: text,
   for: text,
   "max-snapshot": text,
+  id: text,
   config: text,
   "admin-servers": text,
 } as const;
@@ -83,6 +87,7 @@ export function readObserveOptions(words: readonly string[]): ObserveOptions {
     forMs: values.for === undefined ? Infinity : amountOf("--for", values.for, msByUnit, "90s, 8h or 7d"),
     snapshotBytesMax: amountOf("--max-snapshot", size, bytesByUnit, "500m or 2g"),
     servers,
+    id: idOf(values.id),
     configFile: values.config ?? null,
     adminServers: urlsOf(values["admin-servers"]),
   };
@@ -119,6 +124,12 @@ function addressesOf(written: string | undefined): readonly DialTarget[] {
   } catch (error) {
     throw new ZabraError(errorText(error), "", { cause: error });
   }
+}
+
+function idOf(written: string | undefined): bigint | null {
+  if (written === undefined) return null;
+  if (/^\d{1,15}$/.test(written)) return BigInt(written);
+  throw new ZabraError(`--id ${written} is no number`, "write one such as 253");
 }
 
 function portOf(option: string, written: string | undefined): number | null {

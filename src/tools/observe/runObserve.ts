@@ -114,7 +114,7 @@ class ObserveRun {
     const different = parseHex(folder.notes.different ?? "");
     if (different !== null) return this.#end({ kind: "different", zxid: different });
     const found = await findEnsemble(options.addresses, options.servers, client);
-    const members = new MemberList(found.members, options.servers);
+    const members = new MemberList(found.members, options.servers, options.id);
     signal.throwIfAborted();
     folder.claim(members.sid, memberPlaces(members));
     const configured = await guestConfig(options, written, members);

@@ -15,6 +15,11 @@ describe("the members of an observed ensemble", () => {
     expect(guestId(serversOf("server.1001=a:1:2", "server.1002=b:1:2:observer"))).to.equal(1003n);
   });
 
+  it("refuse an id of the user's that a voter would dial back", () => {
+    expect(() => new MemberList(serversOf("server.7=a:1:2"), [], 7n)).to.throw("write 254");
+    expect(new MemberList(serversOf("server.7=a:1:2"), [], 8n).sid).to.equal(8n);
+  });
+
   it("are reached at the user's address where a server names its own machine", () => {
     const servers = serversOf("server.1=0.0.0.0:1:2", "server.2=localhost:1:2", "server.3=c:1:2");
     expect(servers.map((each) => reachedAt(each, "zk1").addresses[0].host)).to.deep.equal([

@@ -66,6 +66,18 @@ describe("The story of a write", () => {
     expect(scenes[3].messages.at(-1)).to.include({ to: 254, label: "INFORM" });
   });
 
+  it("says nothing of followers that an observer does not know of", () => {
+    const members = [
+      member(1, "unknown"),
+      member(2, "unknown"),
+      member(3, "leader"),
+      member(254, "observer"),
+    ];
+    const { scenes } = writeStory({ ...txn, steps: [] }, members, null);
+    expect(scenes.flatMap(({ messages }) => messages).map(({ to }) => to)).to.deep.equal([254]);
+    expect(scenes.at(-1)?.marks.get(1)).to.deep.equal({ isUnknown: true });
+  });
+
   it("shows on each card what that member has", () => {
     const { scenes } = writeStory(txn, three, 1);
     const entries = scenes.map(({ marks }) =>
