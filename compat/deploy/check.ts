@@ -140,6 +140,14 @@ await checkWith(
       throw new Error(`${found.join("\n")}\n${readFileSync(join(image, "logs", "out"), "utf8")}`);
     // It goes on with the volumes, as a new container does.
     inImage(image, serveOnce, { ZOO_TICK_TIME: "1000" });
+    const log = readFileSync(join(image, "logs", "out"), "utf8");
+    if (!log.includes('"level":"info"') || log.includes('"level":"error"')) throw new Error(log);
+    // This data has no list of members, so only the list that it ran with will do.
+    const refusal = inImage(image, "rm /conf/zoo.cfg; /docker-entrypoint.sh true 2>&1; echo exit code $?", {
+      ZABRA_MEMBER_ADDRESS: "zoo{id}:2888:3888;2181",
+      ZOO_SERVERS: "server.2=zoo2:2888:3888;2181",
+    });
+    if (!/^ZOO_SERVERS lacks server\.1, .*\nexit code 2$/m.test(refusal)) throw new Error(refusal);
   },
 );
 end(folder);

@@ -20,6 +20,8 @@ const otherPauseMs = 5000;
 const glanceMs = 100;
 /** Longest wait of a server that stops for its removal. Its container must be given more. */
 const leaveMsMax = 45_000;
+/** The id of a session has one byte for its server. */
+const sidMax = 255;
 
 /** Keeps the members at the number that is asked for. Only the leader changes them, one at a time. */
 export class MemberKeeper {
@@ -164,13 +166,10 @@ export class MemberKeeper {
   #trouble(replicas: number): Trouble | null {
     const peer = this.#peer;
     const { config } = peer;
-    const highest = Math.max(...ownMembers(config, this.#scaling.serverOf).map(Number), 0);
     const sight = {
       sid: this.#scaling.ensemble.sid,
       config,
-      proposed: sidsUpTo(highest + 1).filter(
-        (sid) => !config.servers.has(sid) && peer.addressesOf(sid) !== null,
-      ),
+      proposed: sidsUpTo(sidMax).filter((sid) => !config.servers.has(sid) && peer.addressesOf(sid) !== null),
       replicas,
       hasData: peer.lastZxid !== -1n,
       dataDir: this.#context.config.disk.dataDir,

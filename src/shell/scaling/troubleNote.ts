@@ -36,7 +36,7 @@ export class TroubleNote {
     const text = trouble === null ? null : new Notice("warn", trouble.reason, trouble.advice).text;
     if (text === this.#told) return;
     this.#told = text;
-    if (text === null) this.#log.info("the trouble with the members is over");
+    if (text === null) this.#log.info("the last warning about the members does not hold any more");
     else this.#log.warn(text);
     this.#keep(trouble);
   }
