@@ -139,7 +139,7 @@ await checkUnderLoad("3 → 5 → 3: the pods leave before they stop, and sessio
   await scale(5);
   await load.expectAllIn(pods.wanted);
   await scale(3);
-  if (count("has left the ensemble") !== 2) throw new Error("not both have left first");
+  await until("both say that they have left", () => count("has left the ensemble") === 2);
   if (load.errors.length > 0) throw new Error(load.errors[0]);
   pods.expectNoErrors();
   const diagnosis = await third.exec("zabra", "doctor", "/conf/zoo.cfg");

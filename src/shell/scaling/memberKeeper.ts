@@ -66,11 +66,14 @@ export class MemberKeeper {
       this.#peer.config.servers.has(ensemble.sid)
         ? !own().includes(ensemble.sid)
         : this.#peer.addressesOf(ensemble.sid) === null;
-    const wasOut = isOut();
     const untilMs = steadyMs() + leaveMsMax;
     for (let askedMs = -Infinity; life.state === "serving"; await delay(glanceMs)) {
       if (isOut() && machines.core !== null && this.#peer.leader === null)
-        return wasOut ? undefined : log.info("this server has left the ensemble");
+        return log.info(
+          this.#peer.config.servers.has(ensemble.sid)
+            ? "this server stays a member"
+            : "this server has left the ensemble",
+        );
       if (steadyMs() > untilMs)
         return log.warn(`this server stops, and its removal is not complete after ${leaveMsMax / 1000} s`);
       if (steadyMs() - askedMs < leaderPauseMs) continue;
