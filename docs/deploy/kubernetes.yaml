@@ -157,6 +157,9 @@ spec:
             - { name: quorum, containerPort: 2888 }
             - { name: election, containerPort: 3888 }
             - { name: admin, containerPort: 8080 }
+          # The Service must send no client here any more when the server stops.
+          lifecycle:
+            preStop: { exec: { command: [sleep, "5"] } }
           # Loading a large database may take ten minutes.
           startupProbe:
             httpGet: { path: /livez, port: admin }
