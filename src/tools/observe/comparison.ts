@@ -11,8 +11,9 @@ import type { Proposed } from "../../core/zab/roleOwner.ts";
 import { steadyMs } from "../../node/realTime.ts";
 import type { GuestServer } from "../../shell/quorum/guest.ts";
 import { recordBytesMax } from "../transfer/storedState.ts";
+import { AsciiPaths } from "./asciiPaths.ts";
 import { DigestProof } from "./digestProof.ts";
-import { explainsGap } from "./falseDigests.ts";
+import { explainsGap, setsRoot } from "./falseDigests.ts";
 import { isBefore, type FoundEnsemble } from "./findEnsemble.ts";
 import { ReadProof } from "./readProof.ts";
 import type { ReportLine } from "./reportLines.ts";
@@ -20,6 +21,10 @@ import { askDigests, compareVoters } from "./voterDigests.ts";
 
 /** Transactions in a row without a digest, after which the leader is taken to send none. */
 const undigestedMax = 10;
+/** Apache's default of globalOutstandingLimit, with room to spare. */
+const inFlightMax = 2000;
+/** After this time without a digest that fits, the operator is told that nothing is being proven. */
+const unprovenMs = 60_000;
 const rootSync = SyncRequest.encode({ path: "/" });
 /** The address of a client that the leader does not tell. */
 const elsewhere = { remoteAddress: "elsewhere" };
@@ -39,6 +44,14 @@ export class Comparison {
   readonly #reader = new JuteReader(new Uint8Array(0), 0, 0, recordBytesMax);
   #reads: ReadProof | null = null;
   #undigestedCount = 0;
+  #sinceRootSet = Infinity;
+  /** Null until a digest does not fit. */
+  #ascii: AsciiPaths | null = null;
+  /** Whether a leader's digest has fitted with paths in ASCII. */
+  #isAscii = false;
+  /** When the last digest fitted, or nothing was in doubt, and whether a long doubt was told. */
+  #provenMs = steadyMs();
+  #isDoubtTold = false;
   /** What waits for the answers to syncs, and the role that has sent them. */
   readonly #syncs = new Set<(isAnswered: boolean) => void>();
   #core: ZooKeeperServer | null = null;
@@ -70,10 +83,28 @@ export class Comparison {
     const txn = readTxn(this.#reader);
     if (core !== null) this.#count(core, txn, data.length);
     const { digest } = txn;
+    this.#ascii?.applied(txn.op);
+    this.#sinceRootSet = setsRoot(txn.op) ? 0 : this.#sinceRootSet + 1;
     if (digest === null || !isExact) return;
-    const gap = tree.digestSum.is(digest) ? 0n : BigInt.asUintN(64, digest - tree.digest());
-    this.digests.applied(zxid, gap, () => explainsGap(tree, txn, gap), steadyMs());
+    const gap = tree.digestSum.is(digest) ? 0n : this.#gapTo(digest);
+    const isRootSet = this.#sinceRootSet < inFlightMax;
+    this.digests.applied(zxid, gap, () => explainsGap(tree, txn, gap, isRootSet), steadyMs());
     this.#askForRest();
+  }
+
+  /** Returns the leader's digest less that of the tree, with paths in the charset that has fitted last. */
+  #gapTo(digest: bigint): bigint {
+    const { tree } = this.#server.data;
+    const gap = BigInt.asUintN(64, digest - tree.digest());
+    this.#ascii ??= new AsciiPaths(tree);
+    this.#isAscii ||= gap === this.#ascii.gap;
+    return this.#isAscii ? BigInt.asUintN(64, gap - this.#ascii.gap) : gap;
+  }
+
+  /** The tree is about to be replaced by a snapshot. */
+  replacing(): void {
+    this.digests.begin(false);
+    this.#ascii = null;
   }
 
   /** Counts a write of the ensemble as one of this server's clients would be. */
@@ -106,6 +137,7 @@ export class Comparison {
     if (zxid !== null) return this.#host.differs(zxid);
     if (core === null) return;
     this.#askForRest();
+    this.#tellLongDoubt();
     const isOld = isBefore(this.#found.version, [3, 6, 0]);
     if (this.#reads !== null || (!isOld && this.#undigestedCount < undigestedMax)) return;
     const { context, data } = this.#server;
@@ -118,10 +150,22 @@ export class Comparison {
     });
   }
 
+  #tellLongDoubt(): void {
+    if (!this.digests.hasMismatch || !this.digests.awaitsRest) this.#provenMs = steadyMs();
+    const isLong = steadyMs() - this.#provenMs > unprovenMs;
+    if (isLong && !this.#isDoubtTold)
+      this.#host.tell({ event: "unproven", zxid: formatHex(this.#server.data.lastZxid) });
+    this.#isDoubtTold = isLong;
+  }
+
   /** Returns the present role. The syncs of an earlier one get no answer. */
   #noteRole(): ZooKeeperServer | null {
     const { core } = this.#server.context.machines;
-    if (core !== this.#core) this.#dropSyncs();
+    if (core !== this.#core) {
+      this.#dropSyncs();
+      // The next leader may cut the log.
+      this.#ascii = null;
+    }
     this.#core = core;
     return core;
   }
@@ -164,7 +208,10 @@ export class Comparison {
     this.#seenGroups = seen;
     // These digests are no predictions, so they decide even if the leader never rests.
     const own = this.#core?.digestLog.entries.find((entry) => entry.zxid === zxid);
-    const isOther = own !== undefined && !idsByDigest.has(BigInt.asUintN(64, own.digest));
+    const isOther =
+      own !== undefined &&
+      (this.#ascii?.gap ?? 0n) === 0n &&
+      !idsByDigest.has(BigInt.asUintN(64, own.digest));
     if (isOther && groups.length === 0 && this.digests.hasMismatch) this.#host.differs(zxid);
   }
 

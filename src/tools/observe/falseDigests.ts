@@ -1,13 +1,14 @@
 import { OpCode } from "../../../protocol/opcodes.ts";
 import { noNode } from "../../core/tree/nodeRef.ts";
 import type { Tree } from "../../core/tree/tree.ts";
-import type { DecodedTxn, TxnOp } from "../../core/writes/txnOp.ts";
+import { txnPaths, type DecodedTxn, type TxnOp } from "../../core/writes/txnOp.ts";
 import { containerOwner } from "../../core/znode/ephemeralOwner.ts";
 import { nodeDigest } from "../../core/znode/nodeDigest.ts";
 import { statBytes, StatOffset } from "../../core/znode/statLayout.ts";
 
 /** Most creates of a multi whose owners are tried in all combinations. More explain any digest. */
 const createsMax = 6;
+const intMin = -(2 ** 31);
 
 const createTypes: ReadonlySet<number> = new Set([
   OpCode.create,
@@ -21,12 +22,24 @@ const createTypes: ReadonlySet<number> = new Set([
  * just applied the transaction (spec/client.md#known-defects). The leader predicts the digest:
  * - For a refused multi, it may count operations that never happen.
  * - For a create, it takes the owner from the flags, while the tree takes it from the type of the request.
+ * - It counts on where the cversion of a parent stands still at its highest value.
+ * - It has two names for the root, so a change of the root and one of its list of children miss each other.
  *
  * @param gap The leader's digest less that of the tree, as unsigned 64 bits.
+ * @param isRootSet Whether this transaction, or one that may have been in flight with it, `setsRoot`.
  */
-export function explainsGap(tree: Tree, { header, op }: DecodedTxn, gap: bigint): boolean {
+export function explainsGap(tree: Tree, { header, op }: DecodedTxn, gap: bigint, isRootSet = false): boolean {
   const ops: readonly TxnOp[] = op.type === OpCode.multi ? op.record : [op];
   if (ops.some(({ type }) => type === OpCode.error)) return true;
+  const isAtRoot =
+    op.type === OpCode.closeSession || txnPaths(op).some((path) => path.lastIndexOf("/") === 0);
+  if (isRootSet && isAtRoot) return true;
+  if (
+    ops.some(
+      ({ record }) => record !== null && "parentCVersion" in record && record.parentCVersion === intMin,
+    )
+  )
+    return true;
   const paths = new Set(
     ops.flatMap(({ type, record }) =>
       createTypes.has(type) && record !== null && "path" in record ? (record.path ?? []) : [],
@@ -39,6 +52,11 @@ export function explainsGap(tree: Tree, { header, op }: DecodedTxn, gap: bigint)
     gaps = gaps.flatMap((sum) => steps.map((step) => sum + step));
   }
   return gaps.some((sum) => BigInt.asUintN(64, sum) === gap);
+}
+
+/** Whether a transaction names the root itself. */
+export function setsRoot(op: TxnOp): boolean {
+  return txnPaths(op).includes("/");
 }
 
 /** Returns by how much the digest of a znode would differ with each owner, and 0 for its own. */

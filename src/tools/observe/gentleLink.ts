@@ -86,12 +86,15 @@ export class GentleLink implements MasterLink {
     this.wasAnswered = true;
     const isSnapshot = this.#snapshot !== null;
     if (isSnapshot) sayProgress(`the leader's snapshot: ${megabytes(spool.receivedBytes)} received`);
-    if ((isSnapshot ? spool.receivedBytes : spool.waitingBytes) <= this.#bytesMax) return;
+    if ((isSnapshot ? spool.receivedBytes : spool.fileBytes) <= this.#bytesMax) return;
     spool.destroy();
     const limit = this.#bytesMax < 1e6 ? `${this.#bytesMax} bytes` : megabytes(this.#bytesMax);
     this.#host.failed(
       isSnapshot
-        ? impossible(`the leader's snapshot is larger than ${limit}`, "raise --max-snapshot to take it")
+        ? impossible(
+            `the leader's snapshot, with the writes of its time, is larger than ${limit}`,
+            "raise --max-snapshot to take it",
+          )
         : impossible(
             `more than ${limit} of transactions wait, because this machine applies them too slowly`,
             "use a faster one, or raise --max-snapshot",

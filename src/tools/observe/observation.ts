@@ -93,11 +93,10 @@ export class Observation implements Guest {
     const { folder, options, tell, end } = this.#parts;
     this.#link = new GentleLink(link, folder, options.snapshotBytesMax, {
       mayReplace: () => {
-        const { digests } = this.comparison;
-        const zxid = this.changedAt ?? digests.suspectZxid;
+        const zxid = this.changedAt ?? this.comparison.digests.suspectZxid;
         // A snapshot would hide the fault.
         if (zxid !== null) end({ kind: "different", zxid });
-        else digests.begin(false);
+        else this.comparison.replacing();
         return zxid === null;
       },
       waits: (untilMs) => tell({ event: "waiting", until: new Date(untilMs).toISOString() }),

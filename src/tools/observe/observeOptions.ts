@@ -1,7 +1,6 @@
 import { resolve } from "node:path";
 import { parseConnectString } from "../../client/connectString.ts";
 import { parseQuorumServer, type QuorumServer } from "../../core/quorum/quorumServer.ts";
-import { errorText } from "../../core/thrown.ts";
 import { ZabraError } from "../../core/zabraError.ts";
 import type { DialTarget } from "../../shell/quorum/peerTransport.ts";
 import type { ConnectionForm } from "../connection/connectionForm.ts";
@@ -69,7 +68,7 @@ const kinds = {
 } as const;
 
 const msByUnit: Readonly<Record<string, number>> = { s: 1000, m: 60_000, h: 3_600_000, d: 86_400_000 };
-const bytesByUnit: Readonly<Record<string, number>> = { "": 1, k: 2 ** 10, m: 2 ** 20, g: 2 ** 30 };
+const bytesByUnit: Readonly<Record<string, number>> = { "": 1, k: 1e3, m: 1e6, g: 1e9 };
 
 /** Reads the words after `observe`. Throws a `ZabraError`. */
 export function readObserveOptions(words: readonly string[]): ObserveOptions {
@@ -103,7 +102,7 @@ function takeServers(words: readonly string[]): { servers: QuorumServer[]; rest:
       continue;
     }
     const value = words[i].includes("=") ? words[i].replace(/^[^=]*=/, "") : (words.at(++i) ?? "");
-    const found = /^(?:server\.)?(\d{1,18})=(.*)$/.exec(value);
+    const found = /^(?:server\.)?(\d{1,18})=(.*:\d+:\d+.*)$/.exec(value);
     if (found === null)
       throw new ZabraError(`--server ${value} names no member`, "write one such as 1=zk1:2888:3888");
     const server = parseQuorumServer(BigInt(found[1]), found[2]);
@@ -122,7 +121,9 @@ function addressesOf(written: string | undefined): readonly DialTarget[] {
   try {
     return parseConnectString(written).servers;
   } catch (error) {
-    throw new ZabraError(errorText(error), "", { cause: error });
+    throw new ZabraError(`${written} is no list of client ports`, "write zk1:2181,zk2:2181", {
+      cause: error,
+    });
   }
 }
 

@@ -1,6 +1,6 @@
-import { chmodSync, existsSync, mkdirSync, readdirSync, readFileSync, rmSync } from "node:fs";
-import { join } from "node:path";
-import { formatHex } from "../../../protocol/longs.ts";
+import { chmodSync, existsSync, mkdirSync, readdirSync, readFileSync, rmdirSync, rmSync } from "node:fs";
+import { dirname, join } from "node:path";
+import { counterOf, formatHex } from "../../../protocol/longs.ts";
 import type { PeerData } from "../../core/peer/peerData.ts";
 import { errorText } from "../../core/thrown.ts";
 import { noNode } from "../../core/tree/nodeRef.ts";
@@ -8,6 +8,7 @@ import { readInt64, statBytes, StatOffset } from "../../core/znode/statLayout.ts
 import { replaceFile } from "../../shell/config/dynamicFiles.ts";
 import { userOfFolder } from "../../shell/disk/folderLock.ts";
 import { ownerText } from "../../shell/disk/folderOwner.ts";
+import { recordPath } from "../transfer/backupRecord.ts";
 import { impossible, type FoundEnsemble } from "./findEnsemble.ts";
 
 /** What observe.json keeps from one start to the next. Zxids and digests are written `0x…`. */
@@ -33,8 +34,8 @@ export class ObservedFolder {
   #notes: FolderNotes = {};
   /** Whether it had data that no guest has written, such as a copy of a backup. */
   #isForeign = false;
-  /** What was not there before this start. Null if it is to stay. */
-  #made: readonly string[] | null = null;
+  /** Null unless this start has made the files, and they have no whole tree yet. */
+  #made: { readonly topFolder: string | null } | null = null;
 
   constructor(path: string) {
     this.path = path;
@@ -54,7 +55,8 @@ export class ObservedFolder {
     const names = readdirSync(path).filter((name) => name !== "lost+found");
     if (names.includes(notesName)) return this.#read();
     if (names.includes("myid")) throw impossible(`the folder ${path} belongs to a server`, another);
-    this.#isForeign = names.includes("version-2");
+    // A running server may use any other version-2, as its dataLogDir or without a myid.
+    this.#isForeign = existsSync(recordPath(path)) || existsSync(join(path, "version-2", "currentEpoch"));
     if (!this.#isForeign && names.length > 0) throw impossible(`the folder ${path} has other files`, another);
   }
 
@@ -78,8 +80,7 @@ export class ObservedFolder {
       throw impossible(`the folder ${path} has the data of another ensemble, ${before.join(", ")}`, another);
     const isKnown = existsSync(join(path, notesName));
     const first = mkdirSync(path, { recursive: true });
-    const own = [notesName, "myid", "observe.log", "login", ...(this.#isForeign ? [] : ["version-2"])];
-    if (!isKnown) this.#made = first === undefined ? own.map((name) => join(path, name)) : [first];
+    if (!isKnown) this.#made = { topFolder: first ?? null };
     // It has every znode, whatever its ACL.
     chmodSync(path, 0o700);
     this.note({});
@@ -114,20 +115,37 @@ export class ObservedFolder {
     });
     // One znode in common shows the history. Another one that differs is for the proof to tell.
     const isOther = same.length === 0 && (older.length > 0 || this.#isForeign);
-    if (isOther || (landmarks !== null && landmarks.zxid < lastZxid))
+    // A follower tells the last transaction, and a snapshot may be named after the new epoch.
+    const isAhead = landmarks !== null && landmarks.zxid < lastZxid && counterOf(lastZxid) > 0;
+    if (isOther || isAhead)
       throw impossible(
         `the folder ${this.path} has the data of another ensemble, or of one that has been set back`,
         another,
       );
   }
 
-  /** The folder has a whole tree, or belongs to another process: it stays. */
+  /** The folder has a whole tree: it stays. */
   keep(): void {
     this.#made = null;
   }
 
-  /** Removes what a start that has failed has made. */
-  removeNew(): void {
-    for (const path of this.#made ?? []) rmSync(path, { recursive: true, force: true });
+  /**
+   * Removes what a start that has failed has made, once its server is gone. The note of a snapshot stays, or
+   * a loop of restarts would ask for one after the other.
+   */
+  async removeNew(): Promise<void> {
+    const { path } = this;
+    // Another process may have been quicker to lock it.
+    if (this.#made === null || ((await userOfFolder(path))?.pid ?? process.pid) !== process.pid) return;
+    const names = ["myid", "observe.log", "login"];
+    if (!this.#isForeign) names.push("version-2");
+    if (this.#notes.hadSnapshot !== true) names.push(notesName);
+    for (const name of names) rmSync(join(path, name), { recursive: true, force: true });
+    const { topFolder } = this.#made;
+    if (topFolder === null) return;
+    for (let folder = path; folder.length >= topFolder.length; folder = dirname(folder)) {
+      if (readdirSync(folder).length > 0) return;
+      rmdirSync(folder);
+    }
   }
 }

@@ -11,6 +11,7 @@ import type { Tree } from "../../core/tree/tree.ts";
 import { delay } from "../../node/realTime.ts";
 
 const roundMs = 1000;
+const writeMs = 300;
 /** Znodes of a round. Half of them at most are those that were written last; the others walk the tree. */
 const readsMax = 20;
 
@@ -29,7 +30,7 @@ interface Znode {
 }
 
 /**
- * Compares znodes with a voter, where transactions have no digests. A znode counts only if it was the same
+ * Compares znodes with a voter, where transactions have no digests. A znode differs only if it was the same
  * here before and after the voter was asked. So no write in between can look like a difference.
  */
 export class ReadProof {
@@ -79,22 +80,30 @@ export class ReadProof {
   }
 
   async #round(zk: ZooKeeper, stopped: AbortSignal): Promise<void> {
-    // A snapshot of 3.4 is exact only when the transactions of its time have followed.
-    const tree = (await this.#host.sync()) ? this.#host.tree() : null;
+    const tree = this.#host.tree();
     if (tree === null) return;
     const paths = this.#choose(tree);
     const before = paths.map((path) => znodeAt(tree, path));
     const signal = AbortSignal.any([stopped, AbortSignal.timeout(10_000)]);
     await zk.sync({ signal });
     const theirs = await Promise.all(paths.map((path) => zk.get(path, { signal }).catch(absence)));
-    if (!(await this.#host.sync()) || this.#host.tree() !== tree) return;
-    for (const [i, path] of paths.entries()) {
-      const [own, other, after] = [before[i], theirs[i], znodeAt(tree, path)];
-      if (own === null || after === null || other === "hidden") continue;
-      if (!isSame(own, after) || own.stat.pzxid !== after.stat.pzxid) continue;
-      if (other === "missing" || !isSame(own, other)) return this.#host.differs(path);
+    let unequal = paths.flatMap((path, i) => {
+      const [own, other] = [before[i], theirs[i]];
+      if (own === null || other === "hidden") return [];
+      if (other === "missing" || !isSame(own, other)) return [{ path, own }];
       this.compared++;
-    }
+      return [];
+    });
+    const isUnchanged = ({ path, own }: (typeof unequal)[number]): boolean => {
+      const after = znodeAt(tree, path);
+      return after !== null && isSame(own, after) && own.stat.pzxid === after.stat.pzxid;
+    };
+    // Mostly a write is on its way here. A leader of 3.4 logs each sync, so that comes last.
+    if (unequal.length > 0) await delay(writeMs, null, { signal });
+    unequal = this.#host.tree() === tree ? unequal.filter(isUnchanged) : [];
+    if (unequal.length === 0 || !(await this.#host.sync())) return;
+    const found = unequal.find(isUnchanged);
+    if (found !== undefined) this.#host.differs(found.path);
   }
 
   #choose(tree: Tree): string[] {

@@ -17,6 +17,7 @@ export type ReportLine =
   | { readonly event: "leader"; readonly leader: number | null }
   | { readonly event: "members"; readonly voters: readonly number[] }
   | { readonly event: "proof"; readonly proof: "reads" }
+  | { readonly event: "unproven"; readonly zxid: string }
   | { readonly event: "waiting"; readonly until: string }
   | {
       readonly event: "voters-differ";
@@ -51,6 +52,8 @@ function sentenceOf(line: ReportLine): string {
       return `the voters are now ${line.voters.join(", ")}`;
     case "proof":
       return "the leader sends no digests, so znodes are compared with a voter";
+    case "unproven":
+      return `no digest has fitted for a minute, up to ${line.zxid}, and the leader does not rest: nothing is proven`;
     case "waiting":
       return `the leader offers another whole snapshot, and one an hour is the limit: waiting until ${line.until}`;
     case "voters-differ":

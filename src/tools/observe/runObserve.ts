@@ -1,7 +1,7 @@
 import { once } from "node:events";
 import { join } from "node:path";
 import { formatHex, parseHex } from "../../../protocol/longs.ts";
-import { errorCode, errorText, isError } from "../../core/thrown.ts";
+import { errorText, isError } from "../../core/thrown.ts";
 import { visibleText } from "../../core/visibleText.ts";
 import { ZabraError } from "../../core/zabraError.ts";
 import { delay, steadyMs } from "../../node/realTime.ts";
@@ -125,11 +125,7 @@ class ObserveRun {
     this.#log = log;
     const guest = new Observation(parts);
     this.#watchdog = new Watchdog();
-    const server = await runServer(configured.config, { log: log.log, guest }).catch((error: unknown) => {
-      // Another process was quicker.
-      if (errorCode(error) === "IN_USE") folder.keep();
-      throw error;
-    });
+    const server = await runServer(configured.config, { log: log.log, guest });
     this.#running = { server, guest };
     void server.closed.then(() => this.#end({ kind: "failed", error: impossible(log.fatal, "") }));
     this.#repeat(tickMs, () =>
@@ -211,7 +207,7 @@ class ObserveRun {
       this.#folder.note({ different: zxid });
       return ExitCode.TREES_DIFFER;
     }
-    this.#folder.removeNew();
+    await this.#folder.removeNew();
     if (end.kind === "failed") throw end.error;
     if (isInStep && this.#early === null) guest?.noteStop();
     this.#write({ end: "stopped", compared: guest?.proof.compared ?? 0, differ: 0 });

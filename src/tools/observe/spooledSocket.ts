@@ -58,6 +58,11 @@ export class SpooledSocket extends Duplex implements PacketStream {
     return this.#writeAt - this.#readAt;
   }
 
+  /** Size of the file, which is emptied when the reader has caught up. */
+  get fileBytes(): number {
+    return this.#writeAt;
+  }
+
   setNoDelay(isOn: boolean): void {
     this.#socket.setNoDelay(isOn);
   }

@@ -44,7 +44,7 @@ describe("the words of zabra observe", () => {
     const words = "a,b:1 --for 8h --max-snapshot 1.5GB --server 1=a:2888:3888 --server=2=b:2888:3888";
     const { addresses, forMs, snapshotBytesMax, servers } = readObserveOptions(words.split(" "));
     expect(addresses.map(({ port }) => port)).to.deep.equal([2181, 1]);
-    expect([forMs, snapshotBytesMax, servers.length]).to.deep.equal([8 * 3_600_000, 1.5 * 2 ** 30, 2]);
+    expect([forMs, snapshotBytesMax, servers.length]).to.deep.equal([8 * 3_600_000, 1.5e9, 2]);
   });
 
   for (const [words, advice] of [

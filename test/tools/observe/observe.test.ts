@@ -167,10 +167,10 @@ describe("zabra observe", function () {
     expect(readdirSync(join(folder, "version-2"))).to.deep.equal(files);
   });
 
-  it("gives up on a tree above --max-snapshot, and leaves no folder", async () => {
+  it("gives up on a tree above --max-snapshot, and leaves only the note of that snapshot", async () => {
     await zk.create("/large", new Uint8Array(900_000));
     await expectRefusal(observe(undefined, "--max-snapshot", "100k"), /larger than .* raise --max-snapshot/);
-    expect(readdirSync(parent)).to.deep.equal([]);
+    expect(readdirSync(folder)).to.deep.equal(["observe.json"]);
   });
 
   it("refuses a lone server, a folder in use, a member's folder, and another history", async () => {
@@ -200,5 +200,9 @@ describe("zabra observe", function () {
     writeFileSync(join(folder, "myid"), "1");
     await expectRefusal(observe(), /belongs to a server/);
     expect(readdirSync(folder)).to.deep.equal(["myid"]);
+    // The dataLogDir of a running server looks like this.
+    rmSync(join(folder, "myid"));
+    mkdirSync(join(folder, "version-2"));
+    await expectRefusal(observe(), /has other files/);
   });
 });
