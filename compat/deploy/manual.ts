@@ -177,7 +177,7 @@ await checkNow("npx and npm scripts: the server ends with the command that start
       pgrep -f 'QuorumPeer[M]ain' && exit 1`,
   );
   type(`mkdir project && cd project && npm init -y >/dev/null
-    npm install ../zabra-0.1.0.tgz >/dev/null\n${runs.join("\n")}
+    npm install ../zabra-*.tgz >/dev/null\n${runs.join("\n")}
     true`);
 });
 end(folder);

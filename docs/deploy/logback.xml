@@ -7,6 +7,9 @@
 
   <appender name="ROLLINGFILE" class="ch.qos.logback.core.rolling.RollingFileAppender">
     <File>${zookeeper.log.dir}/zookeeper.log</File>
+    <encoder>
+      <pattern>%d{ISO8601} [myid:%X{myid}] - %-5p [%t:%C{1}@%L] - %m%n</pattern>
+    </encoder>
     <rollingPolicy class="ch.qos.logback.core.rolling.FixedWindowRollingPolicy">
       <maxIndex>10</maxIndex>
       <FileNamePattern>${zookeeper.log.dir}/zookeeper.log.%i</FileNamePattern>
