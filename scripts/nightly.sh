@@ -3,7 +3,7 @@
 # ours and Apache's server in turns, folders of older versions of Apache's, many seeds of the simulated disk, every
 # client suite against both servers, every package manager, every mutant, and the differential fuzzer for DIFF_MINUTES
 # (60) on each of DIFF_SEEDS (three known ones and a fresh one). Arguments choose parts: fuzz kill folders older disk
-# suites simulate matrix ensemble three mutants difference packages kubernetes. SHARE (100) is the percentage of the loops' seconds,
+# suites simulate matrix ensemble three mutants difference packages engines kubernetes. SHARE (100) is the percentage of the loops' seconds,
 # frames and seeds that are run: whole it takes a night, with SHARE=25 and DIFF_MINUTES=5 some two hours. What no clock
 # of a server or a client decides (fuzzers, simulator, mutants) runs in a second lane beside the rest, at a lower
 # priority. Ends with "N passed, N failed" over all parts.
@@ -63,6 +63,11 @@ for words in "" --planted "--servers mixed" "--servers zabra --size 5"; do
 done
 wanted kubernetes && .ci/tools podman=podman runc=runc debootstrap=debootstrap iptables=iptables nft=nftables containerd=containerd
 wanted kubernetes && part npx tsx compat/engines/kubernetes.ts
+wanted engines && .ci/tools podman=podman runc=runc debootstrap=debootstrap iptables=iptables \
+  /usr/lib/podman/netavark=netavark /usr/lib/podman/aardvark-dns=aardvark-dns systemd-nspawn=systemd-container
+for name in compose debianPackage release; do
+  wanted engines && part npx tsx "compat/engines/$name.ts"
+done
 wanted packages && part npm run --silent compat:managers
 wanted kill && part npm run --silent loop:kill -- --seconds "$(share 600)"
 wanted folders && part npm run --silent loop:folders -- --seconds "$(share 600)"

@@ -1,0 +1,106 @@
+import assert from "node:assert/strict";
+import { spawnSync } from "node:child_process";
+import { existsSync, mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { setTimeout as delay } from "node:timers/promises";
+import { connect, ConnectionLossError } from "../../src/client/node/nodeClient.ts";
+import { imageArchive } from "./buildImage.ts";
+import { apart, podmanIn, whyNoPodman } from "./podman.ts";
+import { eventually, run, skipFor } from "./programs.ts";
+
+/* What checks of containers share. */
+
+export const podman = (...words: readonly string[]): Promise<string> => run(["podman", ...words]);
+
+/**
+ * Builds the image, and starts this script again with a podman and a network of its own, in which every port is
+ * free and all ends with the script. Only there it returns, with a folder for the script's files.
+ */
+export async function enterEngine(): Promise<string> {
+  const archive = process.env["ENGINE_ARCHIVE"];
+  if (archive !== undefined) {
+    await run(["ip", "link", "set", "lo", "up"]);
+    await podman("load", "--input", archive);
+    return mkdtempSync(join(tmpdir(), "zabra-containers-"));
+  }
+  skipFor(whyNoPodman());
+  if (!["lib", "libexec"].some((name) => existsSync(`/usr/${name}/podman/aardvark-dns`)))
+    skipFor("no aardvark-dns on this machine, by which containers find each other");
+  const built = await imageArchive();
+  const folder = mkdtempSync(join(tmpdir(), "podman-"));
+  // A shell is the first process, which waits for those that lose their parent.
+  const script = '"$@"; code=$?; podman rm --all --force --time 0 >/dev/null 2>&1; exit $code';
+  const again = ["sh", "-c", script, "sh", process.execPath, ...process.execArgv, ...process.argv.slice(1)];
+  const { status } = spawnSync(apart[0], [...apart.slice(1), ...again], {
+    env: { ...podmanIn(folder), ENGINE_ARCHIVE: built },
+    stdio: "inherit",
+  });
+  rmSync(folder, { recursive: true, force: true });
+  return process.exit(status ?? 1);
+}
+
+/** Waits until the server of this port has all of these children of /writes. */
+export async function expectWrites(port: number, names: readonly string[]): Promise<void> {
+  assert.notEqual(names.length, 0, "nothing was written");
+  const found = await eventually(async () => {
+    const client = await connect(`127.0.0.1:${port}`, { signal: AbortSignal.timeout(5000) });
+    try {
+      await client.sync();
+      return new Set(await client.children("/writes"));
+    } finally {
+      await client.close();
+    }
+  });
+  assert.deepEqual(
+    names.filter((name) => !found.has(name)),
+    [],
+    `acknowledged writes are missing at port ${port}`,
+  );
+}
+
+export interface Writer {
+  /** Waits for further acknowledged writes. */
+  more(): Promise<void>;
+  /** Returns the names of all acknowledged ones. Throws if the session has ended meanwhile. */
+  stop(): Promise<string[]>;
+}
+
+/** Creates children of /writes, one after the other, in one session. */
+export async function startWriter(ports: readonly number[]): Promise<Writer> {
+  const servers = ports.map((port) => `127.0.0.1:${port}`).join(",");
+  const client = await eventually(() =>
+    connect(servers, { sessionTimeoutMs: 40_000, signal: AbortSignal.timeout(10_000) }),
+  );
+  const names: string[] = [];
+  let isStopped = false;
+  let failure: unknown = null;
+  const writing = (async () => {
+    for (let count = 0; !isStopped; count++) {
+      const name = `${process.hrtime.bigint()}-${count}`;
+      try {
+        await client.create(`/writes/${name}`, "", { parents: true });
+        names.push(name);
+      } catch (error) {
+        if (!(error instanceof ConnectionLossError)) return void (failure = error);
+      }
+      await delay(20);
+    }
+  })();
+  return {
+    async more() {
+      const wanted = names.length + 20;
+      await eventually(async () =>
+        assert.ok(failure !== null || names.length >= wanted, "no write succeeds"),
+      );
+      assert.ifError(failure);
+    },
+    async stop() {
+      isStopped = true;
+      await writing;
+      await client.close();
+      assert.ifError(failure);
+      return names;
+    },
+  };
+}

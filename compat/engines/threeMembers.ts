@@ -1,0 +1,85 @@
+// The image in podman: three members, of which the leader is replaced while a client writes, and what users of the
+// official image look for in it.
+//
+//   npx tsx compat/engines/threeMembers.ts
+import assert from "node:assert/strict";
+import { ZOOKEEPER_VERSION } from "../../src/core/stats/apacheVersion.ts";
+import { check, end } from "../ensemble/checks.ts";
+import { imageName } from "./buildImage.ts";
+import { enterEngine, expectWrites, podman, startWriter } from "./containers.ts";
+import { eventually, run } from "./programs.ts";
+
+const folder = await enterEngine();
+const ids = [1, 2, 3];
+const portOf = (id: number): number => 2180 + id;
+const servers = ids.map((id) => `server.${id}=zoo${id}:2888:3888;2181`).join(" ");
+
+async function start(id: number): Promise<void> {
+  const options = [`--name=zoo${id}`, `--hostname=zoo${id}`, `--publish=127.0.0.1:${portOf(id)}:2181`];
+  options.push(`--volume=data${id}:/data`, `--volume=datalog${id}:/datalog`);
+  options.push(`--env=ZOO_MY_ID=${id}`, `--env=ZOO_SERVERS=${servers}`);
+  await podman("run", "--detach", "--network=zoo", ...options, imageName);
+}
+
+/** Waits for one leader and two followers, and returns the leader. */
+function findLeader(): Promise<number> {
+  return eventually(async () => {
+    const modes: (string | undefined)[] = [];
+    for (const id of ids)
+      modes.push(/^Mode: (\w+)/m.exec(await podman("exec", `zoo${id}`, "bin/zkServer.sh", "status"))?.[1]);
+    assert.equal(modes.map(String).toSorted().join(), "follower,follower,leader");
+    return ids[modes.indexOf("leader")];
+  });
+}
+
+await podman("network", "create", "zoo");
+
+await check("three members elect a leader, as the user 1000 and without an error in their logs", async () => {
+  for (const id of ids) await start(id);
+  await findLeader();
+  for (const id of ids) {
+    const log = await run(["sh", "-c", 'podman logs "$0" 2>&1', `zoo${id}`]);
+    assert.match(log, /"level":"info"/);
+    assert.doesNotMatch(log, /"level":"(error|fatal)"/);
+  }
+  assert.equal(await podman("exec", "zoo1", "stat", "--format=%u", "/proc/1"), "1000\n");
+});
+
+await check(
+  "a new container takes the place of the killed leader, and no write or session is lost",
+  async () => {
+    const writer = await startWriter(ids.map(portOf));
+    await writer.more();
+    const leader = await findLeader();
+    await podman("kill", `zoo${leader}`);
+    await podman("rm", "--force", `zoo${leader}`);
+    await writer.more();
+    await start(leader);
+    await findLeader();
+    await writer.more();
+    const names = await writer.stop();
+    for (const id of ids) await expectWrites(portOf(id), names);
+  },
+);
+
+await check("the full paths and the programs of the official image are there", async () => {
+  const script = `/apache-zookeeper-${ZOOKEEPER_VERSION}-bin/bin/zkServer.sh status
+    /apache-zookeeper-*-bin/bin/zkCli.sh ls /zookeeper
+    echo srvr | nc -w 60 localhost 2181
+    gosu zookeeper wget -qO- localhost:8080/commands/ruok
+    echo; pgrep -f 'QuorumPeer[M]ain'`;
+  const told = await podman("exec", "zoo1", "sh", "-ec", script);
+  for (const line of [/^\[config, quota\]$/m, /^Zookeeper version: /m, /"ruok"/, /^1$/m])
+    assert.match(told, line);
+});
+
+await check("a changed /conf/logback.xml gives a file in /logs, and a stop ends with 0", async () => {
+  const script = `sed -i 's/ref="CONSOLE"/ref="ROLLINGFILE"/' /conf/logback.xml
+    exec /docker-entrypoint.sh zkServer.sh start-foreground`;
+  await podman("run", "--detach", "--name=alone", "--network=zoo", imageName, "sh", "-ec", script);
+  await eventually(() => podman("exec", "alone", "grep", "INFO .* ready", "/logs/zookeeper.log"));
+  await podman("stop", "--time=60", "alone");
+  assert.equal(await podman("inspect", "--format={{.State.ExitCode}}", "alone"), "0\n");
+});
+
+end(folder);
