@@ -7,7 +7,7 @@
  * `--all` adds each kill at each step of 3 → 5 → 3 and 3 → 1 → 3, and what cannot be done. The ensemble then begins as
  * one without reconfigurations.
  */
-import { mkdtempSync, readFileSync, writeFileSync } from "node:fs";
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
@@ -127,21 +127,29 @@ void control();
 await until("all are ready", () => pods.wanted.every(({ isReady }) => isReady));
 await load.start(port);
 if (values.all === true) {
+  // The new manifest asks for five at once. Nothing changes while a pod has the old settings.
   pods.variables = variables;
+  api.replicas = 5;
+  await until("all are ready", () => pods.wanted.every(({ isReady }) => isReady));
   for (const pod of pods.wanted.toReversed()) {
+    if (count("adding server") > 0) fail(new Error(`a member was added before ${pod.name} was replaced`));
     await pod.stop();
     await until("it is ready", () => pod.isReady);
   }
+  await settled();
+  api.replicas = 3;
 }
 await checkUnderLoad("three pods are members", settled);
 
 await checkUnderLoad("3 → 5 → 3: the pods leave before they stop, and sessions last", async () => {
+  const left = count("has left the ensemble");
   await scale(5);
   await load.expectAllIn(pods.wanted);
   await scale(3);
-  await until("both say that they have left", () => count("has left the ensemble") === 2);
+  await until("both say that they have left", () => count("has left the ensemble") === left + 2);
   if (load.errors.length > 0) throw new Error(load.errors[0]);
   pods.expectNoErrors();
+  if (count("initialize") > 0) throw new Error("a pod advises to give empty servers a vote");
   const diagnosis = await third.exec("zabra", "doctor", "/conf/zoo.cfg");
   if (/member/.test(diagnosis.split("\nnote: ")[0]) || diagnosis === "")
     throw new Error(`the doctor says:\n${diagnosis}`);
@@ -216,6 +224,45 @@ else {
     if (pods.all.some(({ isReady }) => isReady)) throw new Error("a pod is ready");
     await without([first], () => writeFileSync(first.path("/data/initialize"), ""));
   });
+  await checkUnderLoad("a pod that has lost only its logs does not start", async () => {
+    await without([third], () => rmSync(third.path("/datalog"), { recursive: true }));
+    await until("it says why", () => count("its logs in /datalog/version-2 are gone") > 0);
+    await loseVolumes(third);
+  });
+  await checkUnderLoad(
+    "an empty pod that answers under the name of another does not count as that one",
+    async () => {
+      // Each write needs the third, which so has all that are acknowledged.
+      await without([first], async () => {
+        await load.expectAllIn([third]);
+        await scale(0);
+      });
+      for (const pod of pods.all) if (pod !== third) pod.loseVolumes();
+      await without([third], async () => {
+        writeFileSync(
+          "/etc/hosts",
+          readFileSync("/etc/hosts", "utf8").replace(third.address, second.address),
+        );
+        api.replicas = 3;
+        await told(first, "founds no ensemble", "no answer from server 3");
+        pods.names.publish();
+      });
+      await told(third, "touch /data/initialize in server 1");
+      await without([first], () => writeFileSync(first.path("/data/initialize"), ""));
+    },
+  );
+  await checkUnderLoad(
+    "pods that leave wait for their removal through faults of the API server",
+    async () => {
+      api.refusal = 429;
+      api.replicas = 1;
+      await until("both are told to end", () => [second, third].every(({ phase }) => phase !== "running"));
+      await pause(1500);
+      api.refusal = null;
+      await settled();
+      await scale(3);
+    },
+  );
   await checkUnderLoad("an empty pod alone founds nothing beside the volumes of others", async () => {
     await scale(0);
     first.loseVolumes();

@@ -1,6 +1,6 @@
 #!/bin/sh
 # Makes the ensemble of compose.yaml one of so many servers, while it serves: compose-scale.sh 5
-# The volumes of servers that leave are kept. COMPOSE names another command than `docker compose`.
+# zoo4 and zoo5 are emptied when they have left. COMPOSE names another command than `docker compose`.
 set -euf
 
 case ${1:-} in
@@ -25,6 +25,12 @@ until [ "$(compose exec -T zoo1 zkCli.sh config 2>/dev/null | sed -n 's/^server\
   fi
   sleep 1
 done
-# shellcheck disable=SC2086
-[ -z "$leaving" ] || compose rm --stop --force $leaving
+for name in $leaving; do
+  [ -n "$(compose ps --all --quiet "$name")" ] || continue
+  compose rm --stop --force "$name"
+  # `down --volumes` passes over these two, and their data must not come back into a new ensemble.
+  case $name in
+    zoo[45]) compose run --rm -T --entrypoint find "$name" /data /datalog -mindepth 1 -delete ;;
+  esac
+done
 echo "the members are$staying"

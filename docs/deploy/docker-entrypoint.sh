@@ -27,7 +27,8 @@ if [ ! -f "$config" ]; then
       *"server.$id="*) ;;
       *)
         # Data without a list is of an ensemble that had another ZOO_SERVERS. Two lists could elect two leaders.
-        if [ -n "$(find "$data" -maxdepth 2 -name 'snapshot.*')" ] && [ -z "$(find "$data" -maxdepth 1 -name 'zoo.cfg.dynamic.*')" ]; then
+        [ -n "$(find "$data" -maxdepth 2 -name 'snapshot.*')" ] || : >"$data/began-empty"
+        if [ -z "$(find "$data" -maxdepth 1 -name 'zoo.cfg.dynamic.*' -o -name began-empty)" ]; then
           echo "ZOO_SERVERS lacks server.$id, and $data has data without a list of members; write the list that the ensemble ran with into ZOO_SERVERS, or empty the volumes of this server if it never was a member" >&2
           exit 2
         fi

@@ -26,6 +26,8 @@ export interface RecoveryOptions {
    * lead with them. `lastZxid` is then -1, and the member's vote does not count.
    */
   readonly mayBeFilled?: boolean;
+  /** Whether such a member is expected: servers join while empty, and one founds the ensemble by itself. */
+  readonly joinsEmpty?: boolean;
 }
 
 export interface Recovered {
@@ -296,7 +298,7 @@ async function takeInitializeFile(fileSystem: FileSystem, folders: StorageFolder
 /** Whether empty folders may become a new database. False: only a leader may fill them. */
 function mayBeginEmpty(
   folders: StorageFolders,
-  { dbAutocreate = true, mayBeFilled = false }: RecoveryOptions,
+  { dbAutocreate = true, mayBeFilled = false, joinsEmpty = false }: RecoveryOptions,
   events: RecoveryEvents,
 ): boolean {
   if (dbAutocreate) return true;
@@ -309,9 +311,11 @@ function mayBeginEmpty(
       { code: "NO_DATABASE" },
     );
   const reason = `${what}: this server has no vote until a leader has filled it`;
-  events.warn(
-    `${reason}. If the ensemble is a new one, stop its servers, create the file ${file} on each, and start them again`,
-    { code: "MISSING_DATA", reason },
-  );
+  if (joinsEmpty) events.progress(reason);
+  else
+    events.warn(
+      `${reason}. If the ensemble is a new one, stop its servers, create the file ${file} on each, and start them again`,
+      { code: "MISSING_DATA", reason },
+    );
   return false;
 }

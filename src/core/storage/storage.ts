@@ -32,6 +32,7 @@ export interface StorageOptions {
   readonly dbAutocreate?: boolean;
   /** See `RecoveryOptions`. */
   readonly mayBeFilled?: boolean;
+  readonly joinsEmpty?: boolean;
   readonly preAllocBytes: number;
   readonly forceSync: boolean;
   readonly txnLogSizeLimitBytes: number;

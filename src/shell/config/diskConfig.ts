@@ -10,6 +10,8 @@ export interface DiskConfig {
   readonly dataLogDir: string;
   readonly datadirAutocreate: boolean;
   readonly dbAutocreate: boolean;
+  /** True if the members follow a number. See `RecoveryOptions`. */
+  readonly joinsEmpty?: boolean;
   /** At least 2. */
   readonly snapCount: number;
   /** Turned off by 0 or less. */

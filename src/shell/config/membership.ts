@@ -245,7 +245,8 @@ function checkCounts(settings: Settings, lines: readonly ServerLine[], origin: s
           `${voters === 1 ? "there is one voter, which must not fail" : "there are two voters, and neither may fail"}`,
         "with three voters, one may fail",
       );
-    else if (voters % 2 === 0)
+    // Members that follow a number pass through the even ones.
+    else if (voters % 2 === 0 && !settings.environment["ZABRA_MEMBER_ADDRESS"])
       settings.notices.warn(
         `${origin}: there are ${voters} voters, and no more of them may fail than of ${voters - 1}`,
       );

@@ -34,6 +34,7 @@ export function openStorage(
       datadirAutocreate: disk.datadirAutocreate,
       dbAutocreate: disk.dbAutocreate,
       mayBeFilled: ensemble !== null,
+      joinsEmpty: disk.joinsEmpty === true,
       preAllocBytes: disk.preAllocSizeBytes,
       forceSync: disk.forceSync,
       txnLogSizeLimitBytes: disk.txnLogSizeLimitBytes,

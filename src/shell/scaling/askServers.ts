@@ -33,6 +33,8 @@ export async function askServers(
       const version = /^version=([0-9a-f]+)$/m.exec(answer?.config ?? "")?.[1];
       if (answer === null || version === undefined) return;
       const hasData = answer.zxid !== -1n || answer.state !== PeerState.LOOKING;
+      // An empty server names itself. A name may still lead to an address that another one has by now.
+      if (!hasData && version === "0" && answer.leader !== server.sid) return;
       words.set(server.sid, { hasData, version: BigInt(`0x${version}`) });
     }),
   );

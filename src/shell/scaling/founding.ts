@@ -3,6 +3,7 @@ import { join } from "node:path";
 import { QuorumConfig } from "../../core/quorum/quorumConfig.ts";
 import { ZabraError } from "../../core/zabraError.ts";
 import { delay } from "../../node/realTime.ts";
+import type { DiskConfig } from "../config/diskConfig.ts";
 import { backUpConfig, DynamicFiles } from "../config/dynamicFiles.ts";
 import { findKeptMembers } from "../config/membersInDataDir.ts";
 import type { EnsembleConfig, ServerConfig } from "../config/serverConfig.ts";
@@ -63,6 +64,21 @@ export async function settleFounding(
     );
   writeFileSync(initialize, "");
   return { ...ensemble, config, lastSeenConfig: null, isStatic: false };
+}
+
+/**
+ * Throws a ZabraError if a member has lost the volume of its logs alone. With its last snapshot it would vote,
+ * although it has forgotten the writes that it has acknowledged since then.
+ */
+export function refuseLostLogs({ dataDir, dataLogDir }: DiskConfig): void {
+  const logs = join(dataLogDir, "version-2");
+  if (existsSync(logs) || lacksData(dataDir) || !existsSync(join(dataDir, "version-2", "currentEpoch")))
+    return;
+  throw new ZabraError(
+    `${dataDir} has the snapshots of a member, and its logs in ${logs} are gone: its vote could cost acknowledged writes`,
+    `mount their volume, or empty ${dataDir}, too, so that the leader fills it. If no member has more, create the folder ${logs}`,
+    { code: "MISSING_FOLDER" },
+  );
 }
 
 function lacksData(folder: string): boolean {

@@ -20,6 +20,8 @@ const otherPauseMs = 5000;
 const glanceMs = 100;
 /** Longest wait of a server that stops for its removal. Its container must be given more. */
 const leaveMsMax = 45_000;
+/** Time for which a server that stops asks again whether it goes for good, if it gets no answer. */
+const doubtMsMax = 5000;
 /** The id of a session has one byte for its server. */
 const sidMax = 255;
 
@@ -67,6 +69,7 @@ export class MemberKeeper {
         ? !own().includes(ensemble.sid)
         : this.#peer.addressesOf(ensemble.sid) === null;
     const untilMs = steadyMs() + leaveMsMax;
+    let doubtUntilMs = steadyMs() + doubtMsMax;
     for (let askedMs = -Infinity; life.state === "serving"; await delay(glanceMs)) {
       if (isOut() && machines.core !== null && this.#peer.leader === null)
         return log.info(
@@ -80,8 +83,10 @@ export class MemberKeeper {
       try {
         const replicas = await source.replicas(own());
         if (replicas === 0 || ensemble.sid <= replicas) return;
+        doubtUntilMs = Infinity;
       } catch (error) {
-        return log.info(doubtOf(error, "this server stops and stays a member").reason);
+        if (steadyMs() > doubtUntilMs)
+          return log.info(doubtOf(error, "this server stops and stays a member").reason);
       }
       askedMs = steadyMs();
     }
@@ -98,7 +103,7 @@ export class MemberKeeper {
       for (const sid of own) if (sid > replicas && (await source.isGoing(sid))) going.add(sid);
       const sight = { sid: ensemble.sid, config, replicas, following: this.#following(), going };
       const step = nextMembers(sight, serverOf);
-      const hindrance = step === null ? null : await this.#unable(config);
+      const hindrance = step === null ? null : await this.#unable(config, going);
       if (hindrance !== null) return hindrance;
       if (step !== null) this.#propose(step);
     }
@@ -125,19 +130,21 @@ export class MemberKeeper {
 
   /**
    * While an ensemble is moved to these settings, some members run without reconfigEnabled. They keep their
-   * list whatever the leader commits, so they must be too few to elect one of their own.
+   * list whatever the leader commits, so none of them may stay, and those that go must be a minority.
    */
-  async #unable(config: QuorumConfig): Promise<Trouble | null> {
+  async #unable(config: QuorumConfig, going: ReadonlySet<bigint>): Promise<Trouble | null> {
     const { ensemble } = this.#scaling;
     // Otherwise a reconfiguration has made the list.
     if (counterOf(config.version) !== 0) return null;
     const { log, config: settings } = this.#context;
-    const others = [...config.servers.values()].filter(({ sid }) => sid !== ensemble.sid);
+    const others = [...config.servers.values()].filter(
+      ({ sid, isParticipant }) => isParticipant && sid !== ensemble.sid,
+    );
     const transport = await openTransport(ensemble, log, () => hostsOf(config), settings.disk);
     const words = await askServers(ensemble, transport, others).finally(() => transport.close());
     const unable = others.map(({ sid }) => sid).filter((sid) => (words.get(sid)?.version ?? 0n) === 0n);
-    if (config.containsQuorum(new Set([...config.votingMembers].filter((sid) => !unable.includes(sid)))))
-      return null;
+    const able = new Set([...config.votingMembers].filter((sid) => !unable.includes(sid)));
+    if (config.containsQuorum(able) && unable.every((sid) => going.has(sid))) return null;
     return {
       reason: `the members stay as they are, because ${named(unable)} may run without reconfigEnabled`,
       advice: "restart them with the settings of this server, one after the other",

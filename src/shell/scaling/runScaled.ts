@@ -1,6 +1,6 @@
 import type { ServerConfig } from "../config/serverConfig.ts";
 import { runServer as runMember, type RunHooks, type Server } from "../server/server.ts";
-import { settleFounding } from "./founding.ts";
+import { refuseLostLogs, settleFounding } from "./founding.ts";
 import { MemberKeeper } from "./memberKeeper.ts";
 import { readScaling } from "./scalingSettings.ts";
 import { TroubleNote } from "./troubleNote.ts";
@@ -11,10 +11,11 @@ export async function runServer(
   hooks: RunHooks,
 ): Promise<Pick<Server, "stop" | "closed">> {
   const scaling = readScaling(config, process.env);
+  refuseLostLogs(config.disk);
   const patienceMs = scaling.ensemble.initLimit * config.sessions.tickTimeMs;
   const note = new TroubleNote(config.disk.dataDir, hooks.log, patienceMs);
   const ensemble = await settleFounding(config, scaling, hooks.log, note);
-  const server = await runMember({ ...config, ensemble }, hooks);
+  const server = await runMember({ ...config, ensemble, disk: { ...config.disk, joinsEmpty: true } }, hooks);
   const { context } = server;
   const { peer } = context.machines;
   if (peer === null) throw new Error("a member of an ensemble has started alone");

@@ -16,7 +16,7 @@ export interface Scaling {
 }
 
 /** Reads the variables. Throws a ZabraError if they are wrong, or if zoo.cfg is not safe with them. */
-export function readScaling({ ensemble, disk }: ServerConfig, env: Environment): Scaling {
+export function readScaling({ ensemble, disk, auth }: ServerConfig, env: Environment): Scaling {
   const pattern = env["ZABRA_MEMBER_ADDRESS"] ?? "";
   if (!/\{(id|ordinal)\}/.test(pattern))
     throw new ZabraError(
@@ -40,6 +40,11 @@ export function readScaling({ ensemble, disk }: ServerConfig, env: Environment):
     );
   if (ensemble.config.hierarchy !== null)
     throw new ZabraError("ZABRA_MEMBER_ADDRESS cannot be combined with group.N and weight.N", "remove it");
+  if (auth.skipAcl)
+    throw new ZabraError(
+      "ZABRA_MEMBER_ADDRESS is set, and with skipACL=yes every client could change the members",
+      "remove one of them",
+    );
   return { ensemble, configFile, source: sourceOf(env), serverOf };
 }
 

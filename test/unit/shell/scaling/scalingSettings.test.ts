@@ -38,6 +38,10 @@ describe("members that follow a number", () => {
       ).to.throw(key);
   });
 
+  it("are refused if every client could change them", () => {
+    expect(() => read({}, [...needed, "skipACL=yes"])).to.throw("skipACL");
+  });
+
   it("are refused with variables that cannot work", () => {
     expect(() => read({ ZABRA_MEMBER_ADDRESS: "zoo:2888:3888" })).to.throw("is the same for all servers");
     expect(() => read({ ZABRA_MEMBER_ADDRESS: "zoo{id}:2888:3888:observer" })).to.throw("remove :observer");
