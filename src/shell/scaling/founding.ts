@@ -67,8 +67,8 @@ export async function settleFounding(
 }
 
 /**
- * Throws a ZabraError if a member has lost the volume of its logs alone. With its last snapshot it would vote,
- * although it has forgotten the writes that it has acknowledged since then.
+ * Throws a ZabraError if a member has lost the volume of its logs alone. With its last snapshot it would
+ * vote, although it has forgotten the writes that it has acknowledged since then.
  */
 export function refuseLostLogs({ dataDir, dataLogDir }: DiskConfig): void {
   const logs = join(dataLogDir, "version-2");
