@@ -40,7 +40,7 @@ const expected: Readonly<Record<string, readonly string[]>> = {
     "autopurge.purgeInterval=1",
     "metricsProvider.httpPort=7000",
   ],
-  "one bare server": ["clientPort=2181", "zabra.console=false"],
+  "one bare server": ["clientPort=2181", "reconfigEnabled=true", "zabra.console=false"],
   "TLS beside the plain port": ["clientPort=2181", "secureClientPort=2281", "enforce.auth.enabled=false"],
   everything: [
     "sslQuorum=true",

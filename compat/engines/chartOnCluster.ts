@@ -110,8 +110,6 @@ async function assertTurnedAway(ensemble: Ensemble, options: Ensemble["options"]
 export async function checkPlainChart(ensemble: Ensemble, folder: string): Promise<void> {
   const superPassword = (): Promise<string> =>
     ensemble.kubectl("get", "secret", "zookeeper-super", "--output=jsonpath={.data}");
-  const rolledOut = (): Promise<string> =>
-    ensemble.kubectl("rollout", "status", "statefulset/zookeeper", "--timeout=300s");
   const values = { console: { enabled: true }, backup: { claim: "backups" }, logins: { secret: "users" } };
   await check("the chart starts three servers, which give metrics", async () => {
     await upgrade(ensemble, {}, "--wait");
@@ -128,7 +126,7 @@ export async function checkPlainChart(ensemble: Ensemble, folder: string): Promi
       await Promise.all([addSecret(ensemble, "users", { app: password }), addClaim(ensemble)]);
       await ensemble.underLoad("upgrade", async () => {
         await upgrade(ensemble, { ...values, logins: { secret: "users", required: false } });
-        await rolledOut();
+        await ensemble.rolledOut();
       });
       assert.equal(await superPassword(), before);
       assert.match(await (await fetch(`http://${ensemble.host(0)}:8080/`)).text(), /<html|<!doctype html/i);
@@ -136,7 +134,7 @@ export async function checkPlainChart(ensemble: Ensemble, folder: string): Promi
   );
   await check("required logins turn away strangers and wrong passwords", async () => {
     await upgrade(ensemble, values);
-    await rolledOut();
+    await ensemble.rolledOut();
     ensemble.options = { sasl: { username: "app", password } };
     await ensemble.settled(3);
     await assertTurnedAway(ensemble, {});

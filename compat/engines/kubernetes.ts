@@ -29,6 +29,7 @@ async function checkManifest(ensemble: Ensemble): Promise<void> {
   await check("kubectl scale goes from three to five and back, and loses no write", () =>
     ensemble.growAndShrink(scale),
   );
+  await check("clients keep their sessions in a rolling restart", () => ensemble.restartKeepsSessions());
   await check("a drain gets one server, and not a second one", async () => {
     const evict = (name: string): Promise<string> => {
       const eviction = { apiVersion: "policy/v1", kind: "Eviction", metadata: { name } };

@@ -24,6 +24,7 @@ interface Pod {
 
 const patienceMs = 300_000;
 const writerCount = 3;
+const idleCount = 50;
 
 /** The StatefulSet `zookeeper` of a namespace, from the manifest or the chart, as clients and operators see it. */
 export class Ensemble {
@@ -176,6 +177,25 @@ export class Ensemble {
     } finally {
       await zk.close();
     }
+  }
+
+  /** Clients that know the Service alone have one try, which must not go to a pod that is gone. */
+  async restartKeepsSessions(): Promise<void> {
+    const options = { ...this.options, sessionTimeoutMs: 20_000 };
+    const clients = await Promise.all(
+      Array.from({ length: idleCount }, () => this.connect(undefined, options)),
+    );
+    try {
+      await this.kubectl("rollout", "restart", "statefulset/zookeeper");
+      await this.rolledOut();
+      await Promise.all(clients.map((zk) => zk.get("/")));
+    } finally {
+      await Promise.allSettled(clients.map((zk) => zk.close()));
+    }
+  }
+
+  rolledOut(): Promise<string> {
+    return this.kubectl("rollout", "status", "statefulset/zookeeper", `--timeout=${patienceMs}ms`);
   }
 
   /** From three to five and back. The leader is killed while pods join, and a pod that is to leave before it can. */

@@ -79,6 +79,9 @@ spec:
             {{- if .Values.metrics.enabled }}
             - { name: metrics, containerPort: 7000 }
             {{- end }}
+          # The Service must send nobody here when the server stops: a client would wait for an address that is gone.
+          lifecycle:
+            preStop: { exec: { command: [sleep, "5"] } }
           # Loading a large database may take ten minutes.
           startupProbe:
             httpGet: { path: /livez, port: admin, scheme: {{ $scheme }} }
