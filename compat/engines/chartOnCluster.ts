@@ -198,11 +198,33 @@ export async function checkSecuredChart(ensemble: Ensemble, folder: string): Pro
     }
     assert.deepEqual(await containers(), before);
   });
-  await check("a new installation goes on with the old volumes", async () => {
+  await checkNewInstallations(ensemble, unscheduled);
+}
+
+/** After a backup that has /secured-two. */
+async function checkNewInstallations(ensemble: Ensemble, values: object): Promise<void> {
+  const uninstall = async (): Promise<void> => {
     await call("helm", ["uninstall", "zookeeper", "--namespace", ensemble.namespace, "--wait"]);
     await ensemble.settled(0);
-    await upgrade(ensemble, unscheduled);
+  };
+  const hasData = (): Promise<boolean> =>
+    ensemble.ask(async (zk) => {
+      await zk.sync();
+      return (await zk.children("/")).includes("secured-two");
+    });
+  await check("a new installation goes on with the old volumes", async () => {
+    await uninstall();
+    await upgrade(ensemble, values);
     await ensemble.settled(3);
-    assert.ok((await ensemble.ask((zk) => zk.children("/"))).includes("secured-two"));
+    assert.ok(await hasData());
+  });
+  await check("after the loss of all volumes, a new installation gets the data of a backup", async () => {
+    await uninstall();
+    await ensemble.kubectl("delete", "pvc", "--selector=app.kubernetes.io/component=server");
+    await upgrade(ensemble, values);
+    await ensemble.settled(3);
+    assert.ok(!(await hasData()));
+    await runJob(ensemble, "restore", "after-loss", "BACKUP=zookeeper");
+    assert.ok(await hasData());
   });
 }
