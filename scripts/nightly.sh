@@ -61,7 +61,8 @@ for words in "" --planted "--servers mixed" "--servers zabra --size 5"; do
   read -ra options <<<"$words"
   wanted matrix && part npm run --silent compat:matrix -- "${options[@]}"
 done
-wanted kubernetes && .ci/tools podman=podman runc=runc debootstrap=debootstrap iptables=iptables nft=nftables containerd=containerd
+wanted kubernetes && .ci/tools podman=podman runc=runc debootstrap=debootstrap iptables=iptables \
+  /usr/lib/podman/netavark=netavark /usr/lib/podman/aardvark-dns=aardvark-dns nft=nftables containerd=containerd
 wanted kubernetes && part npx tsx compat/engines/kubernetes.ts
 wanted engines && .ci/tools podman=podman runc=runc debootstrap=debootstrap iptables=iptables \
   /usr/lib/podman/netavark=netavark /usr/lib/podman/aardvark-dns=aardvark-dns systemd-nspawn=systemd-container
