@@ -1,0 +1,96 @@
+/**
+ * `zabra observe` beside real ensembles; README.md says what is checked.
+ *
+ *   npx tsx compat/observe/check.ts [--slice] [--list] [--seed N] [--passes 2] [word…]
+ *
+ * Words choose the checks whose name has all of them.
+ */
+import { spawnSync } from "node:child_process";
+import { parseArgs } from "node:util";
+import { check, end } from "../ensemble/checks.ts";
+import { enterNamespace } from "../ensemble/namespaces.ts";
+import { badInputChecks } from "./badInput.ts";
+import { contractChecks } from "./contract.ts";
+import { differenceChecks } from "./differences.ts";
+import { harmChecks } from "./harm.ts";
+import { harmTable } from "./leaderWatch.ts";
+import { ordinaryChecks } from "./ordinaryWork.ts";
+import { leadNameTo, Production } from "./production.ts";
+import { runFolder, tidyUp, type Check } from "./scene.ts";
+import { settingsChecks } from "./settings.ts";
+import { takeoverChecks } from "./takeover.ts";
+
+const { values, positionals } = parseArgs({
+  allowPositionals: true,
+  options: {
+    slice: { type: "boolean" },
+    list: { type: "boolean" },
+    seed: { type: "string", default: String(Date.now() % 1_000_000) },
+    passes: { type: "string", default: "2" },
+  },
+});
+const chosen = [
+  ...contractChecks,
+  ...differenceChecks,
+  ...badInputChecks,
+  ...harmChecks,
+  ...settingsChecks,
+  ...ordinaryChecks(Number(values.seed), Number(values.passes)),
+  ...takeoverChecks,
+].filter(
+  ({ name, isInSlice }) =>
+    (values.slice !== true || isInSlice === true) && positionals.every((word) => name.includes(word)),
+);
+
+function say(line: string): void {
+  process.stdout.write(`${line}\n`);
+}
+
+function has(tool: string): boolean {
+  return spawnSync("sh", ["-c", 'command -v "$0"', tool]).status === 0;
+}
+
+function whyNot(): string | null {
+  const missing = ["java", "javac", "jar", "mvn", "unshare", "ip", "mount"].find((tool) => !has(tool));
+  if (missing !== undefined) return `no ${missing} on this machine`;
+  const { status } = spawnSync("unshare", ["--map-root-user", "--net", "--mount", "true"]);
+  return status === 0 ? null : "this machine allows no namespaces";
+}
+
+async function runOne({ name, needs, run }: Check): Promise<void> {
+  if (needs !== undefined && !has(needs)) return say(`skip ${name}: no ${needs} on this machine`);
+  const beganMs = Date.now();
+  let hasPassed = false;
+  await check(name, async () => {
+    try {
+      await run();
+    } finally {
+      await tidyUp();
+    }
+    hasPassed = true;
+    say(`ok ${name} (${Math.round((Date.now() - beganMs) / 1000)} s)`);
+  });
+  // Nobody knows in what state it has left them.
+  if (!hasPassed) await Production.dropShared();
+}
+
+if (values.list === true || chosen.length === 0) {
+  say(chosen.map(({ name }) => name).join("\n") || "no check has these words in its name; --list shows all");
+  process.exit(chosen.length === 0 ? 2 : 0);
+}
+const reason = whyNot();
+if (reason !== null) {
+  say(`skipped: ${reason}\n0 passed, 0 failed`);
+  process.exit(0);
+}
+// The command takes the usual ports, and asks port 8080 of the members' hosts: here all of them are the checks' own.
+enterNamespace();
+leadNameTo("127.0.0.1");
+for (const name of ["SIGINT", "SIGTERM"])
+  process.once(name, () => {
+    void Promise.all([tidyUp(), Production.dropShared()]).finally(() => process.exit(1));
+  });
+for (const one of chosen) await runOne(one);
+await Production.dropShared();
+process.stdout.write(harmTable());
+end(runFolder());

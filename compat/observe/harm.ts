@@ -1,0 +1,244 @@
+import { execFileSync } from "node:child_process";
+import { createHash } from "node:crypto";
+import { readdirSync, readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { pause } from "../ensemble/members.ts";
+import { refuses, requireRefusal } from "./badInput.ts";
+import { newPath, writeOften } from "./clients.ts";
+import { LeaderWatch } from "./leaderWatch.ts";
+import { Observer, signal } from "./observer.ts";
+import { Production } from "./production.ts";
+import { Relay, relayHost } from "./relay.ts";
+import { afterwards, newFolder, require, requireEqual, tell, type Check } from "./scene.ts";
+
+/* Things go wrong with the observer while clients write, and the leader is measured. */
+
+/** Some 55 MB: more than all buffers between the leader and the observer hold. */
+const znodes = 50_000;
+/** The first snapshot, and the one more that an hour allows. */
+const snapshotsMax = 2;
+
+/** What a fault has to work with. */
+interface Scene {
+  readonly production: Production;
+  readonly watch: LeaderWatch;
+  /** Of the row in the table. */
+  readonly name: string;
+}
+
+type Moment = "within the snapshot" | "in step";
+type Fault = (observer: Observer, relay: Relay) => void;
+
+/** Starts the command behind a relay, and resolves when the fault has begun. */
+async function struck(
+  { production, watch }: Scene,
+  moment: Moment,
+  fault: Fault,
+): Promise<[Observer, Relay]> {
+  const relay = await Relay.open(production);
+  const observer = await Observer.spawn(production.addresses(relayHost));
+  if (moment === "in step") {
+    await observer.line("the first line", (line) => "connectString" in line);
+    await observer.catchesUp(production);
+  } else {
+    let hasBegun = false;
+    const begun = new Promise<void>((resolve) => relay.at(2e6, resolve)).then(() => (hasBegun = true));
+    await Promise.race([begun, observer.ended().catch(() => undefined)]);
+    require(hasBegun, `no snapshot has begun\n     ${observer.story}`);
+  }
+  // Notes the worker while it still has its parent.
+  observer.processes();
+  fault(observer, relay);
+  watch.faultBegins();
+  return [observer, relay];
+}
+
+/** Gives it the time to come back or to end, and answers which it did. An end has to be explained. */
+async function outcome(observer: Observer): Promise<string> {
+  await observer.ended(8).catch(() => undefined);
+  if (observer.exit === undefined) {
+    const before = observer.lines.length;
+    await observer.stop();
+    return observer.lines.slice(0, before).some((line) => "connectString" in line) ? "goes on" : "waits";
+  }
+  await observer.gone();
+  if (observer.exit === "SIGKILL") return "is gone";
+  tell(observer.stderr.trim().slice(-400));
+  require(observer.exit !== 0 && observer.exit !== 22, `a wrong exit code\n     ${observer.story}`);
+  require(observer.stderr !== "", `it ends with ${observer.exit}, and says nothing`);
+  return `ends with ${observer.exit}`;
+}
+
+function suffers(moment: Moment, fault: Fault): (scene: Scene) => Promise<void> {
+  return async (scene) => {
+    const [observer] = await struck(scene, moment, fault);
+    await scene.watch.isFree();
+    for (const pid of observer.processes()) signal(pid, "SIGCONT");
+    await scene.watch.end(scene.name, await outcome(observer), snapshotsMax);
+  };
+}
+
+/** The worker needs no watcher to take its snapshot, or else it gives up. Either way nothing piles up. */
+async function watcherPaused(scene: Scene): Promise<void> {
+  const [observer] = await struck(scene, "within the snapshot", ({ pid }) => signal(pid, "SIGSTOP"));
+  await pause(20_000);
+  const { queuedBytes } = await (await scene.production.leader()).look();
+  signal(observer.pid, "SIGCONT");
+  await scene.watch.end(scene.name, await outcome(observer), snapshotsMax);
+  require(queuedBytes < 10e6, `after 20 s the leader keeps ${queuedBytes} bytes for it`);
+}
+
+/** From now on the worker gets no more memory from the system. */
+function starve({ workerPid }: Observer): void {
+  const kilobytes = /^VmData:\s+(\d+)/m.exec(readFileSync(`/proc/${workerPid}/status`, "utf8"))?.[1];
+  execFileSync("prlimit", ["--pid", String(workerPid), "--core=0", `--data=${Number(kilobytes) * 1024}`]);
+}
+
+async function smallDisk({ production, watch, name }: Scene, moment: Moment): Promise<void> {
+  const disk = newFolder("disk");
+  execFileSync("mount", ["-t", "tmpfs", "-o", `size=${moment === "in step" ? 400 : 10}m`, "none", disk]);
+  afterwards(() => execFileSync("umount", ["--lazy", disk]));
+  const start = { dataDir: join(disk, "data") };
+  const observer = await Observer[moment === "in step" ? "start" : "spawn"](production.addresses(), start);
+  if (moment === "in step") {
+    try {
+      writeFileSync(join(disk, "ballast"), Buffer.alloc(400 * 2 ** 20));
+    } catch {
+      // The disk is full, as it should be.
+    }
+  }
+  await observer.ended();
+  watch.faultBegins();
+  await watch.isFree();
+  await watch.end(name, await outcome(observer), 1);
+  require(/space|full|ENOSPC/.test(observer.stderr), "it does not say that the disk is full");
+}
+
+/**
+ * Within a snapshot only the leader's kernel ends it. This network gives up after 6 tries, some 25 s, in place of the 15
+ * tries and 15 minutes that are usual; until then the queue grows with all that is written.
+ */
+async function cutOff(scene: Scene, moment: Moment): Promise<void> {
+  const retries = "/proc/sys/net/ipv4/tcp_retries2";
+  const usual = readFileSync(retries);
+  if (moment !== "in step") writeFileSync(retries, "6");
+  afterwards(() => writeFileSync(retries, usual));
+  const [observer, relay] = await struck(scene, moment, (_, network) => network.cut());
+  await scene.watch.isFree(120);
+  relay.heal();
+  if (moment === "in step") await observer.catchesUp(scene.production);
+  await scene.watch.end(scene.name, await outcome(observer), snapshotsMax);
+}
+
+async function tooLarge({ production, watch, name }: Scene): Promise<void> {
+  const relay = await Relay.open(production);
+  await refuses(production.addresses(relayHost), [/--max-snapshot/], ["--max-snapshot", "5m"]);
+  watch.faultBegins();
+  await watch.isFree();
+  await watch.end(name, `ends with 1 after ${Math.round(relay.leaderBytes / 1e6)} MB`, 1);
+  require(relay.leaderBytes < 40e6, `the leader has sent ${relay.leaderBytes} bytes`);
+}
+
+async function twice({ production, watch, name }: Scene, isOnOneFolder: boolean): Promise<void> {
+  const first = await Observer.start(production.addresses());
+  if (isOnOneFolder) {
+    const second = await Observer.spawn(production.addresses(), { dataDir: first.dataDir });
+    await requireRefusal(second, [/zabra-observe/]);
+  } else {
+    const second = await Observer.start(production.addresses());
+    await second.comparesMore();
+    await second.stop();
+  }
+  await first.catchesUp(production);
+  await first.comparesMore();
+  await first.stop();
+  await watch.end(name, isOnOneFolder ? "the second ends with 1" : "both go on", isOnOneFolder ? 1 : 2);
+}
+
+function contentOf(dataDir: string): string[] {
+  const folder = join(dataDir, "version-2");
+  const sumOf = (name: string): string => createHash("sha1").update(readFileSync(name)).digest("hex");
+  return readdirSync(folder).map((name) => `${name} ${sumOf(join(folder, name))}`);
+}
+
+/** The folder is of an ensemble with later epochs, which would end a leader that took them for true. */
+async function wrongEnsemble(production: Production, name: string): Promise<void> {
+  const other = await Production.beside({ kind: "zabra" });
+  for (let i = 0; i < 3; i++) {
+    const leader = await other.leader();
+    await leader.server?.kill();
+    await other.leader();
+    await leader.launch();
+    await other.serving();
+  }
+  const first = await Observer.start(other.addresses());
+  await writeOften((await other.leader()).port, newPath("elsewhere"), 50);
+  await first.catchesUp(other);
+  await first.stop();
+  await other.kill();
+  const content = contentOf(first.dataDir);
+  const watch = await LeaderWatch.begin(production);
+  const second = await Observer.spawn(production.addresses(), { dataDir: first.dataDir });
+  await requireRefusal(second, [/zabra-observe/, /ensemble/]);
+  await watch.end(name, "ends with 1", 0);
+  requireEqual(contentOf(first.dataDir), content, "the files of the folder");
+}
+
+async function healthy({ production, watch, name }: Scene): Promise<void> {
+  const sinceMs = Date.now();
+  const observer = await Observer.start(production.addresses());
+  const seconds = ((Date.now() - sinceMs) / 1000).toFixed(1);
+  await observer.comparesMore();
+  await observer.stop();
+  await watch.end(name, `has the tree after ${seconds} s`, 1);
+}
+
+async function absent({ watch, name }: Scene): Promise<void> {
+  await watch.load.goesOn(3000);
+  await watch.end(name, "", 0);
+}
+
+const pauseWorker: Fault = ({ workerPid }) => signal(workerPid, "SIGSTOP");
+const killWorker: Fault = ({ workerPid }) => signal(workerPid, "SIGKILL");
+const killWatcher: Fault = ({ pid }) => signal(pid, "SIGKILL");
+const inSlice = "worker paused within the snapshot";
+
+const faults: Record<string, (scene: Scene) => Promise<void>> = {
+  "not there": absent,
+  healthy,
+  [inSlice]: suffers("within the snapshot", pauseWorker),
+  "worker paused in step": suffers("in step", pauseWorker),
+  "watcher paused within the snapshot": watcherPaused,
+  "worker killed within the snapshot": suffers("within the snapshot", killWorker),
+  "worker killed in step": suffers("in step", killWorker),
+  "watcher killed within the snapshot": suffers("within the snapshot", killWatcher),
+  "watcher killed in step": suffers("in step", killWatcher),
+  "out of memory within the snapshot": suffers("within the snapshot", starve),
+  "disk full within the snapshot": (scene) => smallDisk(scene, "within the snapshot"),
+  "disk full in step": (scene) => smallDisk(scene, "in step"),
+  "cut off within the snapshot": (scene) => cutOff(scene, "within the snapshot"),
+  "cut off in step": (scene) => cutOff(scene, "in step"),
+  "tree above --max-snapshot": tooLarge,
+  "started twice on one folder": (scene) => twice(scene, true),
+  "started twice on two folders": (scene) => twice(scene, false),
+};
+const withOld = ["not there", "healthy", inSlice, "worker paused in step", "tree above --max-snapshot"];
+
+function checkOf(kind: string, name: string): Check {
+  const needs = name.startsWith("cut off") ? "nft" : name.includes("memory") ? "prlimit" : undefined;
+  return {
+    name: `harm ${kind}: ${name}`,
+    isInSlice: kind === "apache-3.9.6" && name === inSlice,
+    ...(needs === undefined ? {} : { needs }),
+    async run() {
+      const production = await Production.shared({ kind, znodes });
+      if (!(name in faults)) return wrongEnsemble(production, name);
+      return faults[name]({ production, watch: await LeaderWatch.begin(production), name });
+    },
+  };
+}
+
+export const harmChecks: Check[] = [
+  ...[...Object.keys(faults), "folder of another ensemble"].map((name) => checkOf("apache-3.9.6", name)),
+  ...[...withOld, "folder of another ensemble"].map((name) => checkOf("apache-3.4.14", name)),
+];

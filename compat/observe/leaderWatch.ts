@@ -1,0 +1,123 @@
+import { pause } from "../ensemble/members.ts";
+import { Load } from "./clients.ts";
+import type { LeaderLook, Member, Production } from "./production.ts";
+import { afterwards, require, requireEqual, until } from "./scene.ts";
+
+const writesPerSecond = 300;
+const writeBytes = 4000;
+const heads = [
+  "the observer",
+  "Apache",
+  "leader free after",
+  "its queue at most",
+  "its heap before, at most, after",
+  "slowest write",
+  "writes, failed",
+  "snapshots",
+  "the command",
+];
+const rows: string[][] = [];
+
+/** Writes to an ensemble, and measures its leader five times a second. */
+export class LeaderWatch {
+  readonly load: Load;
+  readonly #production: Production;
+  readonly #leader: Member;
+  readonly #before: LeaderLook;
+  readonly #snapshotsBefore: number;
+  readonly #epoch: bigint;
+  readonly #looking: Promise<void>;
+  #queuedBytesMax = 0;
+  #heapBytesMax = 0;
+  #faultMs = 0;
+  #freeAfterMs: number | null = null;
+  #isOver = false;
+
+  private constructor(production: Production, leader: Member, load: Load, before: LeaderLook, zxid: bigint) {
+    this.#production = production;
+    this.#leader = leader;
+    this.load = load;
+    this.#before = before;
+    this.#epoch = zxid >> 32n;
+    this.#snapshotsBefore = production.snapshotsSent();
+    load.slowestMs = 0;
+    this.#looking = this.#keepLooking();
+    this.#looking.catch(() => undefined);
+    afterwards(() => (this.#isOver = true));
+  }
+
+  static async begin(production: Production): Promise<LeaderWatch> {
+    const leader = await production.leader();
+    await until("an earlier observer has left", async () => (await leader.look()).observers === 0);
+    const load = await Load.start(production.members, writesPerSecond, writeBytes);
+    // The leader keeps its last 500 transactions, which at first are the large ones that have made the tree.
+    await load.goesOn(550);
+    const before = await leader.look("tidy");
+    await load.goesOn(20);
+    return new LeaderWatch(production, leader, load, before, await leader.zxid());
+  }
+
+  get snapshotsCount(): number {
+    return this.#production.snapshotsSent() - this.#snapshotsBefore;
+  }
+
+  /** The time until the leader is free counts from here. */
+  faultBegins(): void {
+    this.#faultMs = Date.now();
+  }
+
+  async fault(): Promise<void> {
+    await until("the snapshot is under way", () => this.#faultMs > 0);
+  }
+
+  /** Waits until the leader has let go of the observer. */
+  async isFree(seconds = 60): Promise<void> {
+    await this.fault();
+    await until("the leader lets go", async () => (await this.#leader.look()).observers === 0, seconds);
+    this.#freeAfterMs = Date.now() - this.#faultMs;
+  }
+
+  /** Notes the figures, and requires that the ensemble has come through unharmed. */
+  async end(name: string, command: string, snapshotsMax: number): Promise<void> {
+    const { load } = this;
+    await load.goesOn(300);
+    this.#isOver = true;
+    await this.#looking;
+    await load.stop();
+    const after = await this.#leader.look("tidy");
+    const heap = [this.#before.heapBytes, this.#heapBytesMax, after.heapBytes];
+    rows.push([
+      name,
+      this.#production.form.kind.replace("apache-", ""),
+      this.#freeAfterMs === null ? "" : `${(this.#freeAfterMs / 1000).toFixed(1)} s`,
+      `${(this.#queuedBytesMax / 1e6).toFixed(1)} MB`,
+      `${heap.map((bytes) => Math.round(bytes / 1e6)).join(", ")} MB`,
+      `${Math.round(load.slowestMs)} ms`,
+      `${load.ackedCount}, ${load.failedCount}`,
+      String(this.snapshotsCount),
+      command,
+    ]);
+    requireEqual((await this.#leader.zxid()) >> 32n, this.#epoch, "the epoch");
+    requireEqual(load.failedCount, 0, "writes that have failed");
+    require(load.slowestMs < 10_000, `a write has taken ${Math.round(load.slowestMs)} ms`);
+    require(after.heapBytes <
+      this.#before.heapBytes + 20e6, `the leader's heap stays larger: ${heap.join()}`);
+    require(this.snapshotsCount <= snapshotsMax, `${this.snapshotsCount} snapshots were sent`);
+  }
+
+  async #keepLooking(): Promise<void> {
+    while (!this.#isOver) {
+      const { queuedBytes, heapBytes } = await this.#leader.look();
+      this.#queuedBytesMax = Math.max(this.#queuedBytesMax, queuedBytes);
+      this.#heapBytesMax = Math.max(this.#heapBytesMax, heapBytes);
+      await pause(200);
+    }
+  }
+}
+
+/** All that was measured, in Markdown; empty if nothing was. */
+export function harmTable(): string {
+  if (rows.length === 0) return "";
+  const lines = [heads, heads.map(() => "---"), ...rows].map((cells) => `| ${cells.join(" | ")} |\n`);
+  return `\nUp to ${writesPerSecond} writes of ${writeBytes} bytes a second:\n\n${lines.join("")}\n`;
+}

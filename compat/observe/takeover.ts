@@ -1,0 +1,164 @@
+import { mkdirSync } from "node:fs";
+import { change } from "../ensemble/configs.ts";
+import { LoadedEnsemble } from "../ensemble/members.ts";
+import { seeded } from "../folders/roundSettings.ts";
+import { Observer } from "./observer.ts";
+import { Member, Production, type Keys } from "./production.ts";
+import { afterwards, tell, until, type Check } from "./scene.ts";
+import { dynamic } from "./settings.ts";
+
+/* The three ways of taking over, and back. Clients write all the time, and keep their sessions. */
+
+/** An ensemble of Apache's that has been observed, and the clients that know what was acknowledged. */
+class Move {
+  readonly production: Production;
+  /** The machine of the observer, with its folder. */
+  readonly newcomer: Member;
+  readonly #clients: LoadedEnsemble;
+
+  private constructor(production: Production, newcomer: Member) {
+    this.production = production;
+    this.newcomer = newcomer;
+    this.#clients = new LoadedEnsemble([...production.members], seeded(1), () => undefined, 1);
+  }
+
+  static async begin(kind: string, keys: Keys = {}): Promise<Move> {
+    // The clients' comparison asks mntr.
+    const more = { "4lw.commands.whitelist": "*", ...keys };
+    const production = await Production.own({ kind, keys: more });
+    const move = new Move(production, await Member.at(production.folder, 4, "zabra"));
+    afterwards(() => move.newcomer.server?.kill());
+    mkdirSync(move.newcomer.folder);
+    await move.step(production.members, async () => {
+      const observer = await Observer.start(production.addresses(), { dataDir: move.newcomer.dataDir });
+      await observer.comparesMore();
+      await observer.stop();
+    });
+    return move;
+  }
+
+  /** Clients write at these members meanwhile. Afterwards these have one tree, with all that was acknowledged. */
+  async step(members: readonly Member[], run: () => Promise<void>): Promise<void> {
+    this.#clients.places = [...members];
+    await this.#clients.whileWriting(run);
+  }
+
+  /** Starts a member anew, with another zoo.cfg if `members` are given. */
+  async restart(member: Member, kind = member.kind, members?: readonly Member[]): Promise<void> {
+    await member.server?.stop();
+    member.kind = kind;
+    await this.production.configure(member, members);
+    await member.launch();
+    await member.serving();
+  }
+
+  async leaderLast(): Promise<Member[]> {
+    const leader = await this.production.leader();
+    return [...this.production.members.filter((member) => member !== leader), leader];
+  }
+
+  /** Shows that the newcomer votes: without it, those that are left are no majority. */
+  async needsNewcomer(): Promise<void> {
+    const [one, other] = this.production.members.filter((member) => member !== this.newcomer);
+    await this.step([other, this.newcomer], async () => {
+      await one.server?.kill();
+      await this.production.leader();
+    });
+    await one.launch();
+    await one.serving();
+  }
+
+  /** For the way back. Its id is the highest: a member of ours calls nobody back whom its list lacks. */
+  async apacheAgain(): Promise<Member> {
+    const member = await Member.at(this.production.folder, 5, this.production.form.kind);
+    afterwards(() => member.server?.kill());
+    return member;
+  }
+
+  end(): void {
+    tell(`${this.#clients.ackedCount} writes acknowledged, none lost`);
+  }
+}
+
+async function sameMachines(kind: string): Promise<void> {
+  const move = await Move.begin(kind);
+  for (const next of ["zabra", kind])
+    await move.step(move.production.members, async () => {
+      for (const member of await move.leaderLast()) await move.restart(member, next);
+    });
+  move.end();
+}
+
+async function byReconfig(kind: string): Promise<void> {
+  const move = await Move.begin(kind, dynamic);
+  const { production, newcomer } = move;
+  const { members } = production;
+  const swap = async (comes: Member, goes: Member): Promise<void> => {
+    const stays = members.filter((member) => member !== goes);
+    await move.step([...stays, comes], async () => {
+      await production.configure(comes, [...members, comes]);
+      await comes.launch();
+      await until("it follows without a vote", async () => (await comes.mode()) === "follower");
+      await change(
+        () => stays[0],
+        { joining: comes.joining() },
+        () => undefined,
+      );
+      await change(
+        () => stays[0],
+        { leaving: String(goes.sid) },
+        () => undefined,
+      );
+      await goes.server?.stop();
+      members.splice(members.indexOf(goes), 1, comes);
+    });
+  };
+  const old = await production.follower();
+  afterwards(() => old.server?.kill());
+  await swap(newcomer, old);
+  await move.needsNewcomer();
+  await swap(await move.apacheAgain(), newcomer);
+  move.end();
+}
+
+async function byRestarts(kind: string): Promise<void> {
+  const move = await Move.begin(kind);
+  const { production, newcomer } = move;
+  const { members } = production;
+  const add = async (comes: Member): Promise<void> => {
+    const all = [...members, comes];
+    await move.step(all, async () => {
+      // With four in the list three have to run, so the new one has to follow before another one stops.
+      await production.configure(comes, all);
+      await comes.launch();
+      await comes.serving();
+      for (const member of await move.leaderLast()) await move.restart(member, member.kind, all);
+      members.push(comes);
+    });
+  };
+  const remove = async (goes: Member): Promise<void> => {
+    const stays = members.filter((member) => member !== goes);
+    await move.step(stays, async () => {
+      // Nobody follows a leader that its own list lacks.
+      if ((await production.leader()) === goes) await move.restart(goes);
+      for (const member of await move.leaderLast())
+        if (member !== goes) await move.restart(member, member.kind, stays);
+      await goes.server?.stop();
+      members.splice(members.indexOf(goes), 1);
+    });
+  };
+  const old = await production.follower();
+  afterwards(() => old.server?.kill());
+  await add(newcomer);
+  await remove(old);
+  await move.needsNewcomer();
+  await add(await move.apacheAgain());
+  await remove(newcomer);
+  move.end();
+}
+
+export const takeoverChecks: Check[] = ["apache-3.9.6", "apache-3.8.4"].flatMap((kind) => [
+  { name: `takeover ${kind}: the same machines, and back`, run: () => sameMachines(kind) },
+  { name: `takeover ${kind}: joins by reconfig, and back`, run: () => byReconfig(kind) },
+  { name: `takeover ${kind}: joins by restarts, and back`, run: () => byRestarts(kind) },
+]);
