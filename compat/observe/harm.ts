@@ -2,14 +2,13 @@ import { execFileSync } from "node:child_process";
 import { createHash } from "node:crypto";
 import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { pause } from "../ensemble/members.ts";
 import { refuses, requireRefusal } from "./badInput.ts";
 import { newPath, writeOften } from "./clients.ts";
 import { LeaderWatch } from "./leaderWatch.ts";
 import { Observer, signal } from "./observer.ts";
 import { Production } from "./production.ts";
 import { Relay, relayHost } from "./relay.ts";
-import { afterwards, newFolder, require, requireEqual, tell, type Check } from "./scene.ts";
+import { afterwards, newFolder, require, requireEqual, tell, until, type Check } from "./scene.ts";
 
 /* Things go wrong with the observer while clients write, and the leader is measured. */
 
@@ -46,7 +45,7 @@ async function struck(
     await Promise.race([begun, observer.ended().catch(() => undefined)]);
     require(hasBegun, `no snapshot has begun\n     ${observer.story}`);
   }
-  // Notes the worker while it still has its parent.
+  // Notes the watcher while it still has its parent.
   observer.processes();
   fault(observer, relay);
   watch.faultBegins();
@@ -62,7 +61,7 @@ async function outcome(observer: Observer): Promise<string> {
     return observer.lines.slice(0, before).some((line) => "connectString" in line) ? "goes on" : "waits";
   }
   await observer.gone();
-  if (observer.exit === "SIGKILL") return "is gone";
+  if (observer.exit === "SIGKILL") return "is killed";
   tell(observer.stderr.trim().slice(-400));
   require(observer.exit !== 0 && observer.exit !== 22, `a wrong exit code\n     ${observer.story}`);
   require(observer.stderr !== "", `it ends with ${observer.exit}, and says nothing`);
@@ -73,25 +72,32 @@ function suffers(moment: Moment, fault: Fault): (scene: Scene) => Promise<void> 
   return async (scene) => {
     const [observer] = await struck(scene, moment, fault);
     await scene.watch.isFree();
-    for (const pid of observer.processes()) signal(pid, "SIGCONT");
+    if (fault === paused) requireEqual(await observer.ended(), "SIGKILL", "the end of one that stands still");
     await scene.watch.end(scene.name, await outcome(observer), snapshotsMax);
   };
 }
 
-/** The worker needs no watcher to take its snapshot, or else it gives up. Either way nothing piles up. */
-async function watcherPaused(scene: Scene): Promise<void> {
-  const [observer] = await struck(scene, "within the snapshot", ({ pid }) => signal(pid, "SIGSTOP"));
-  await pause(20_000);
-  const { queuedBytes } = await (await scene.production.leader()).look();
-  signal(observer.pid, "SIGCONT");
-  await scene.watch.end(scene.name, await outcome(observer), snapshotsMax);
-  require(queuedBytes < 10e6, `after 20 s the leader keeps ${queuedBytes} bytes for it`);
+/** The command replaces its second process: afterwards it is still ended when it stands still. */
+async function losesWatcher(scene: Scene, name: NodeJS.Signals): Promise<void> {
+  let lost = 0;
+  const [observer] = await struck(scene, "within the snapshot", ({ watcherPid }) => {
+    lost = watcherPid;
+    signal(lost, name);
+  });
+  await observer.line("the first line", (line) => "connectString" in line);
+  await until("another watcher", () => observer.processes().length === 2 && observer.watcherPid !== lost);
+  await observer.comparesMore();
+  signal(observer.pid, "SIGSTOP");
+  scene.watch.faultBegins();
+  await scene.watch.isFree();
+  requireEqual(await observer.ended(), "SIGKILL", "the end of one that stands still");
+  await scene.watch.end(scene.name, `goes on; paused later, it ${await outcome(observer)}`, 1);
 }
 
-/** From now on the worker gets no more memory from the system. */
-function starve({ workerPid }: Observer): void {
-  const kilobytes = /^VmData:\s+(\d+)/m.exec(readFileSync(`/proc/${workerPid}/status`, "utf8"))?.[1];
-  execFileSync("prlimit", ["--pid", String(workerPid), "--core=0", `--data=${Number(kilobytes) * 1024}`]);
+/** From now on it gets no more memory from the system. */
+function starve({ pid }: Observer): void {
+  const kilobytes = /^VmData:\s+(\d+)/m.exec(readFileSync(`/proc/${pid}/status`, "utf8"))?.[1];
+  execFileSync("prlimit", ["--pid", String(pid), "--core=0", `--data=${Number(kilobytes) * 1024}`]);
 }
 
 async function smallDisk({ production, watch, name }: Scene, moment: Moment): Promise<void> {
@@ -198,21 +204,19 @@ async function absent({ watch, name }: Scene): Promise<void> {
   await watch.end(name, "", 0);
 }
 
-const pauseWorker: Fault = ({ workerPid }) => signal(workerPid, "SIGSTOP");
-const killWorker: Fault = ({ workerPid }) => signal(workerPid, "SIGKILL");
-const killWatcher: Fault = ({ pid }) => signal(pid, "SIGKILL");
-const inSlice = "worker paused within the snapshot";
+const paused: Fault = ({ pid }) => signal(pid, "SIGSTOP");
+const killed: Fault = ({ pid }) => signal(pid, "SIGKILL");
+const inSlice = "paused within the snapshot";
 
 const faults: Record<string, (scene: Scene) => Promise<void>> = {
   "not there": absent,
   healthy,
-  [inSlice]: suffers("within the snapshot", pauseWorker),
-  "worker paused in step": suffers("in step", pauseWorker),
-  "watcher paused within the snapshot": watcherPaused,
-  "worker killed within the snapshot": suffers("within the snapshot", killWorker),
-  "worker killed in step": suffers("in step", killWorker),
-  "watcher killed within the snapshot": suffers("within the snapshot", killWatcher),
-  "watcher killed in step": suffers("in step", killWatcher),
+  [inSlice]: suffers("within the snapshot", paused),
+  "paused in step": suffers("in step", paused),
+  "watcher paused within the snapshot": (scene) => losesWatcher(scene, "SIGSTOP"),
+  "killed within the snapshot": suffers("within the snapshot", killed),
+  "killed in step": suffers("in step", killed),
+  "watcher killed within the snapshot": (scene) => losesWatcher(scene, "SIGKILL"),
   "out of memory within the snapshot": suffers("within the snapshot", starve),
   "disk full within the snapshot": (scene) => smallDisk(scene, "within the snapshot"),
   "disk full in step": (scene) => smallDisk(scene, "in step"),
@@ -222,7 +226,7 @@ const faults: Record<string, (scene: Scene) => Promise<void>> = {
   "started twice on one folder": (scene) => twice(scene, true),
   "started twice on two folders": (scene) => twice(scene, false),
 };
-const withOld = ["not there", "healthy", inSlice, "worker paused in step", "tree above --max-snapshot"];
+const withOld = ["not there", "healthy", inSlice, "paused in step", "tree above --max-snapshot"];
 
 function checkOf(kind: string, name: string): Check {
   const needs = name.startsWith("cut off") ? "nft" : name.includes("memory") ? "prlimit" : undefined;

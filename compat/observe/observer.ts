@@ -71,13 +71,13 @@ export class Observer {
     return observer;
   }
 
-  /** Of the process that the user started. */
+  /** Of the process that the user started, which holds the connections. */
   get pid(): number {
     return this.#process.pid ?? 0;
   }
 
-  /** Of the process that holds the connections. */
-  get workerPid(): number {
+  /** Of the process that watches it. */
+  get watcherPid(): number {
     const others = this.processes().filter((pid) => pid !== this.pid);
     require(others.length === 1, `the command has ${others.length} further processes, not one`);
     return others[0];
