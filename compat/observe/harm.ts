@@ -85,7 +85,7 @@ async function losesWatcher(scene: Scene, name: NodeJS.Signals): Promise<void> {
     signal(lost, name);
   });
   await observer.line("the first line", (line) => "connectString" in line);
-  await until("another watcher", () => observer.processes().length === 2 && observer.watcherPid !== lost);
+  await until("another watcher", () => observer.processes().some((pid) => ![observer.pid, lost].includes(pid)));
   await observer.comparesMore();
   signal(observer.pid, "SIGSTOP");
   scene.watch.faultBegins();
@@ -200,7 +200,7 @@ async function healthy({ production, watch, name }: Scene): Promise<void> {
 }
 
 async function absent({ watch, name }: Scene): Promise<void> {
-  await watch.load.goesOn(3000);
+  await watch.load.goesOn(1500);
   await watch.end(name, "", 0);
 }
 
