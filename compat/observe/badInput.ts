@@ -88,7 +88,7 @@ async function wrongWords(): Promise<void> {
     ["127.0.0.1:none", "none"],
     [address, "--for", "--for", "soon"],
     [address, "--max-snapshot", "--max-snapshot", "large"],
-    [address, "--server", "--server", "1=zk1"],
+    [address, "zk1", "--server", "1=zk1"],
     [address, "missing.cfg", "--config", "missing.cfg"],
     [address, "--fro", "--fro", "8h"],
   ]) {

@@ -71,6 +71,20 @@ export async function fill(port: number, count: number): Promise<void> {
   await ask(client, OpCode.closeSession);
 }
 
+/** One client keeps 200 sets under way, so that the leader never rests. Answers what ends it. */
+export async function flood(port: number): Promise<() => void> {
+  const client = await session(port);
+  const path = newPath("flood");
+  await ask(client, OpCode.create, createBody(path));
+  const send = (): void => client.send(1, OpCode.setData, setBody(path, "more"));
+  const goOn = async (): Promise<void> => {
+    while ((await client.next()) !== null) send();
+  };
+  for (let i = 0; i < 200; i++) send();
+  void goOn();
+  return () => client.close();
+}
+
 /** Four clients that set a znode each at a steady pace, at whichever of the places serves. */
 export class Load {
   ackedCount = 0;

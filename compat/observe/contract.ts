@@ -230,7 +230,17 @@ async function opensToOthers(production: Production): Promise<void> {
   const listening = spawnSync("ss", ["-Hltn"], { encoding: "utf8" }).stdout;
   for (const one of [port, adminPort])
     require(new RegExp(`(0\\.0\\.0\\.0|\\*):${one} `).test(listening), `port ${one} is not open to others`);
+  const file = String(observer.first["login"]);
+  requireEqual((statSync(file).mode & 0o777).toString(8), "600", "the mode of the file with the login");
   await observer.stop();
+}
+
+async function onTerminal(production: Production): Promise<void> {
+  const words = [process.execPath, program, "observe", production.addresses(), "--for", "20s"];
+  const command = words.map((word) => `'${word.replaceAll("'", "'\\''")}'`).join(" ");
+  const cwd = newFolder("terminal");
+  const { stdout } = await promisify(execFile)("script", ["-qec", command, "/dev/null"], { cwd });
+  require(stdout.includes("http://127.0.0.1:8080/") && !stdout.includes('{"'), `no text: ${stdout}`);
 }
 
 const kinds = ["apache-3.9.6", "apache-3.8.4", "apache-3.6.4", "apache-3.4.14", "zabra"];
@@ -246,6 +256,7 @@ const ofOneKind = {
   "usual ports and folder": takesDefaults,
   "--for, and a folder that is there": stopsByItself,
   "--host": opensToOthers,
+  "text on a terminal": onTerminal,
 };
 
 export const contractChecks: Check[] = kinds.flatMap((kind) =>
@@ -253,6 +264,7 @@ export const contractChecks: Check[] = kinds.flatMap((kind) =>
     name: `contract ${kind}: ${name}`,
     isInSlice: kind === kinds[0] && run === mainPath,
     ...(run === opensToOthers ? { needs: "ss" } : {}),
+    ...(run === onTerminal ? { needs: "script" } : {}),
     run: async () => run(await Production.shared({ kind })),
   })),
 );

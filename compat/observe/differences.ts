@@ -1,11 +1,13 @@
 import { readdirSync } from "node:fs";
 import { join } from "node:path";
+import { OpCode } from "../../protocol/opcodes.ts";
+import { int, text } from "../../test/support/rawClient.ts";
 import { changeByte } from "./changedByte.ts";
-import { dataAt, Load, newPath, put, session } from "./clients.ts";
+import { ask, dataAt, flood, Load, newPath, put, session } from "./clients.ts";
 import { Observer } from "./observer.ts";
 import { Production, type Form } from "./production.ts";
 import { Relay, relayHost } from "./relay.ts";
-import { require, requireEqual, tell, type Check } from "./scene.ts";
+import { require, requireEqual, tell, until, type Check } from "./scene.ts";
 
 /* One byte is changed somewhere, and the command has to tell. */
 
@@ -60,13 +62,34 @@ async function inTransaction(production: Production, perSecond: number): Promise
   requireEqual([relay.changedCount, production.snapshotsSent() - snapshots], [1, 0], "bytes and snapshots");
 }
 
-async function inSnapshot(production: Production): Promise<void> {
+async function inSnapshot(production: Production, isFlooded = false): Promise<void> {
   const relay = await Relay.open(production);
   relay.change(await putNeedle(production));
-  await Load.start(production.members, 20);
+  await (isFlooded ? flood((await production.leader()).port) : Load.start(production.members, 20));
   const snapshots = production.snapshotsSent();
   await requireDifferent(await Observer.spawn(production.addresses(relayHost)), Date.now());
   requireEqual([relay.changedCount, production.snapshotsSent() - snapshots], [1, 1], "bytes and snapshots");
+}
+
+/** No digest covers an ACL. */
+async function inAcl(production: Production): Promise<void> {
+  const relay = await Relay.open(production);
+  const observer = await Observer.start(production.addresses(relayHost));
+  await Load.start(production.members, 20);
+  const path = newPath("guarded");
+  const name = `owner-of-${path.slice(1)}.`;
+  const acl = [int(2), int(17), text("world"), text("anyone"), int(31), text("digest"), text(`${name}:x=`)];
+  relay.change(name);
+  await ask(
+    await session((await production.follower()).port),
+    OpCode.create,
+    text(path),
+    int(0),
+    ...acl,
+    int(0),
+  );
+  await until("the byte is changed", () => relay.changedCount === 1);
+  await requireDifferent(observer, Date.now());
 }
 
 /** A follower comes back from a log with a changed byte, which Apache lets pass. */
@@ -101,7 +124,10 @@ const ways = {
   "a transaction on the wire": (production: Production) => inTransaction(production, 20),
   "the last write on the wire": (production: Production) => inTransaction(production, 0),
   "a transaction on the wire, under load": (production: Production) => inTransaction(production, 2000),
+  "an ACL on the wire": inAcl,
   "the snapshot on the wire": inSnapshot,
+  "the snapshot on the wire, while the leader never rests": (production: Production) =>
+    inSnapshot(production, true),
   "the snapshot of its folder": (production: Production) => inFolder(production, "snapshot"),
   "the log of its folder": (production: Production) => inFolder(production, "log"),
 };

@@ -1,6 +1,7 @@
 import { execFileSync } from "node:child_process";
 import { createHash } from "node:crypto";
 import { readdirSync, readFileSync, writeFileSync } from "node:fs";
+import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { refuses, requireRefusal } from "./badInput.ts";
 import { newPath, writeOften } from "./clients.ts";
@@ -85,7 +86,9 @@ async function losesWatcher(scene: Scene, name: NodeJS.Signals): Promise<void> {
     signal(lost, name);
   });
   await observer.line("the first line", (line) => "connectString" in line);
-  await until("another watcher", () => observer.processes().some((pid) => ![observer.pid, lost].includes(pid)));
+  await until("another watcher", () =>
+    observer.processes().some((pid) => ![observer.pid, lost].includes(pid)),
+  );
   await observer.comparesMore();
   signal(observer.pid, "SIGSTOP");
   scene.watch.faultBegins();
@@ -102,19 +105,14 @@ function starve({ pid }: Observer): void {
 
 async function smallDisk({ production, watch, name }: Scene, moment: Moment): Promise<void> {
   const disk = newFolder("disk");
-  execFileSync("mount", ["-t", "tmpfs", "-o", `size=${moment === "in step" ? 400 : 10}m`, "none", disk]);
+  execFileSync("mount", ["-t", "tmpfs", "-o", `size=${moment === "in step" ? 250 : 10}m`, "none", disk]);
   afterwards(() => execFileSync("umount", ["--lazy", disk]));
   const start = { dataDir: join(disk, "data") };
   const observer = await Observer[moment === "in step" ? "start" : "spawn"](production.addresses(), start);
-  if (moment === "in step") {
-    try {
-      writeFileSync(join(disk, "ballast"), Buffer.alloc(400 * 2 ** 20));
-    } catch {
-      // The disk is full, as it should be.
-    }
-  }
+  // Fails when the disk is full.
+  if (moment === "in step")
+    await writeFile(join(disk, "ballast"), Buffer.alloc(2 ** 28)).catch(() => undefined);
   await observer.ended();
-  watch.faultBegins();
   await watch.isFree();
   await watch.end(name, await outcome(observer), 1);
   require(/space|full|ENOSPC/.test(observer.stderr), "it does not say that the disk is full");
@@ -139,7 +137,6 @@ async function cutOff(scene: Scene, moment: Moment): Promise<void> {
 async function tooLarge({ production, watch, name }: Scene): Promise<void> {
   const relay = await Relay.open(production);
   await refuses(production.addresses(relayHost), [/--max-snapshot/], ["--max-snapshot", "5m"]);
-  watch.faultBegins();
   await watch.isFree();
   await watch.end(name, `ends with 1 after ${Math.round(relay.leaderBytes / 1e6)} MB`, 1);
   require(relay.leaderBytes < 40e6, `the leader has sent ${relay.leaderBytes} bytes`);
@@ -167,27 +164,61 @@ function contentOf(dataDir: string): string[] {
   return readdirSync(folder).map((name) => `${name} ${sumOf(join(folder, name))}`);
 }
 
-/** The folder is of an ensemble with later epochs, which would end a leader that took them for true. */
-async function wrongEnsemble(production: Production, name: string): Promise<void> {
-  const other = await Production.beside({ kind: "zabra" });
-  for (let i = 0; i < 3; i++) {
-    const leader = await other.leader();
-    await leader.server?.kill();
-    await other.leader();
-    await leader.launch();
-    await other.serving();
-  }
-  const first = await Observer.start(other.addresses());
-  await writeOften((await other.leader()).port, newPath("elsewhere"), 50);
-  await first.catchesUp(other);
-  await first.stop();
-  await other.kill();
-  const content = contentOf(first.dataDir);
+/** Answers the folder of an observer that has seen so many elections, and some writes. */
+async function folderAfter(production: Production, elections: number): Promise<string> {
+  for (let i = 0; i < elections; i++) await production.elect();
+  const observer = await Observer.start(production.addresses());
+  await writeOften((await production.leader()).port, newPath("elsewhere"), 50);
+  await observer.catchesUp(production);
+  await observer.stop();
+  return observer.dataDir;
+}
+
+async function refusesFolder(production: Production, dataDir: string, name: string): Promise<void> {
+  const content = contentOf(dataDir);
   const watch = await LeaderWatch.begin(production);
-  const second = await Observer.spawn(production.addresses(), { dataDir: first.dataDir });
-  await requireRefusal(second, [/zabra-observe/, /ensemble/]);
+  const observer = await Observer.spawn(production.addresses(), { dataDir });
+  await requireRefusal(observer, [/zabra-observe/, /ensemble/]);
   await watch.end(name, "ends with 1", 0);
-  requireEqual(contentOf(first.dataDir), content, "the files of the folder");
+  requireEqual(contentOf(dataDir), content, "the files of the folder");
+}
+
+/** The folder has later epochs than the leader. */
+async function wrongEnsemble(kind: string, name: string): Promise<void> {
+  const production = await Production.shared({ kind, znodes });
+  const other = await Production.beside({ kind: "zabra" });
+  const dataDir = await folderAfter(other, 3);
+  await other.kill();
+  await refusesFolder(production, dataDir, name);
+}
+
+/** Only the history tells the two apart. Without elections the folder looks as if it were a little behind. */
+async function rebuilt(kind: string, name: string, elections: number): Promise<void> {
+  const production = await Production.own({ kind });
+  const dataDir = await folderAfter(production, elections);
+  await production.rebuild();
+  await refusesFolder(production, dataDir, name);
+}
+
+/** A leader of 3.4 has nothing but a snapshot for one that lacks more than 500 transactions. */
+async function startsAgainAndAgain({ production, watch, name }: Scene): Promise<void> {
+  let observer = await Observer.start(production.addresses());
+  const start = { dataDir: observer.dataDir };
+  await observer.stop();
+  await watch.load.goesOn(600);
+  observer = await Observer.start(production.addresses(), start);
+  for (let i = 0; i < 2; i++) {
+    await observer.stop();
+    await watch.load.goesOn(600);
+    observer = await Observer.spawn(production.addresses(), start);
+    await until("it says that it waits", () => observer.stderr !== "" || observer.lines.length > 0);
+    await watch.load.goesOn(600);
+    requireEqual(observer.lines, [], "what a third snapshot within the hour would print");
+  }
+  tell(observer.stderr.trim());
+  await observer.stop();
+  // The leader begins one at each start, and is hung up on.
+  await watch.end(name, "takes two snapshots, then waits", 4);
 }
 
 async function healthy({ production, watch, name }: Scene): Promise<void> {
@@ -228,7 +259,7 @@ const faults: Record<string, (scene: Scene) => Promise<void>> = {
 };
 const withOld = ["not there", "healthy", inSlice, "paused in step", "tree above --max-snapshot"];
 
-function checkOf(kind: string, name: string): Check {
+function checkOf(kind: string, name: string, run = faults[name]): Check {
   const needs = name.startsWith("cut off") ? "nft" : name.includes("memory") ? "prlimit" : undefined;
   return {
     name: `harm ${kind}: ${name}`,
@@ -236,13 +267,23 @@ function checkOf(kind: string, name: string): Check {
     ...(needs === undefined ? {} : { needs }),
     async run() {
       const production = await Production.shared({ kind, znodes });
-      if (!(name in faults)) return wrongEnsemble(production, name);
-      return faults[name]({ production, watch: await LeaderWatch.begin(production), name });
+      await run({ production, watch: await LeaderWatch.begin(production), name });
     },
   };
 }
 
+function folderChecks(kind: string): Check[] {
+  return Object.entries({
+    "folder of another ensemble": (name: string) => wrongEnsemble(kind, name),
+    "folder ahead of a rebuilt ensemble": (name: string) => rebuilt(kind, name, 2),
+    "folder behind a rebuilt ensemble": (name: string) => rebuilt(kind, name, 0),
+  }).map(([name, run]) => ({ name: `harm ${kind}: ${name}`, run: () => run(name) }));
+}
+
 export const harmChecks: Check[] = [
-  ...[...Object.keys(faults), "folder of another ensemble"].map((name) => checkOf("apache-3.9.6", name)),
-  ...[...withOld, "folder of another ensemble"].map((name) => checkOf("apache-3.4.14", name)),
+  ...Object.keys(faults).map((name) => checkOf("apache-3.9.6", name)),
+  ...folderChecks("apache-3.9.6"),
+  ...withOld.map((name) => checkOf("apache-3.4.14", name)),
+  checkOf("apache-3.4.14", "started again and again", startsAgainAndAgain),
+  ...folderChecks("apache-3.4.14"),
 ];

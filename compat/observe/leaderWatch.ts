@@ -61,20 +61,15 @@ export class LeaderWatch {
     return this.#production.snapshotsSent() - this.#snapshotsBefore;
   }
 
-  /** The time until the leader is free counts from here. */
+  /** The time until the leader is free counts from here. Without this, the table has none. */
   faultBegins(): void {
     this.#faultMs = Date.now();
   }
 
-  async fault(): Promise<void> {
-    await until("the snapshot is under way", () => this.#faultMs > 0);
-  }
-
   /** Waits until the leader has let go of the observer. */
   async isFree(seconds = 60): Promise<void> {
-    await this.fault();
     await until("the leader lets go", async () => (await this.#leader.look()).observers === 0, seconds);
-    this.#freeAfterMs = Date.now() - this.#faultMs;
+    if (this.#faultMs > 0) this.#freeAfterMs = Date.now() - this.#faultMs;
   }
 
   /** Notes the figures, and requires that the ensemble has come through unharmed. */

@@ -4,7 +4,7 @@ import { createBody, int, long, text, type RawClient } from "../../test/support/
 import { change } from "../ensemble/configs.ts";
 import { pause } from "../ensemble/members.ts";
 import { seeded } from "../folders/roundSettings.ts";
-import { ask, dataAt, Load, multiBody, newPath, session, setBody } from "./clients.ts";
+import { ask, dataAt, flood, Load, multiBody, newPath, session, setBody } from "./clients.ts";
 import { Observer, signal } from "./observer.ts";
 import { Production, type Member } from "./production.ts";
 import { requireEqual, tell, until, type Check } from "./scene.ts";
@@ -187,10 +187,33 @@ async function work(kind: string, seed: number, passes: number): Promise<void> {
   tell(`${load.ackedCount} writes beside; ${JSON.stringify(await day.observer.stop())}`);
 }
 
+/** A false digest spoils all that follow while the leader never rests, also across a restart of the observer. */
+async function flooded(kind: string): Promise<void> {
+  const production = await Production.own({ kind });
+  const start = (dataDir?: string): Promise<Observer> =>
+    Observer.start(production.addresses(), dataDir === undefined ? {} : { dataDir });
+  const day: Day = { production, random: seeded(1), start, observer: await start() };
+  const stop = await flood((await production.leader()).port);
+  for (const happen of [oddFlags, multiBreaksOff, observerDies, oddFlags]) {
+    await happen(day);
+    await day.observer.progress();
+  }
+  stop();
+  await pause(1000);
+  const load = await Load.start(production.members, 20);
+  await day.observer.progress();
+  await day.observer.comparesMore();
+  await load.stop();
+  await day.observer.hasTreeOf(production);
+  await day.observer.stop();
+}
+
 /** @param passes How often each kind of event happens. */
 export function ordinaryChecks(seed: number, passes: number): Check[] {
-  return ["apache-3.9.6", "apache-3.6.4", "apache-3.4.14", "zabra"].map((kind) => ({
+  const days = ["apache-3.9.6", "apache-3.6.4", "apache-3.4.14", "zabra"].map((kind) => ({
     name: `ordinary work ${kind}: nothing is told`,
     run: () => work(kind, seed, passes),
   }));
+  const name = "ordinary work apache-3.9.6: false digests while the leader never rests";
+  return [...days, { name, run: () => flooded("apache-3.9.6") }];
 }

@@ -165,6 +165,9 @@ export class Production {
       ),
       ...keys,
     });
+    // A place takes no version with a hyphen from its kind.
+    if (member.kind.endsWith("-beta"))
+      member.prefix = ["env", member.kind.replace("apache-", "APACHE_VERSION=")];
     member.props = member.kind === "zabra" ? props : [...props, ...javaWords(member.probePort)];
   }
 
@@ -185,6 +188,25 @@ export class Production {
       for (const member of this.members) if ((await member.mode()) === mode) return member;
       return false;
     });
+  }
+
+  /** Loses all data and begins anew, at the same addresses. */
+  async rebuild(): Promise<void> {
+    await this.kill();
+    for (const member of this.members) {
+      rmSync(join(member.dataDir, "version-2"), { recursive: true });
+      await member.launch();
+    }
+    await this.serving();
+  }
+
+  /** Kills the leader, and starts it again when there is another one. */
+  async elect(): Promise<void> {
+    const leader = await this.leader();
+    await leader.server?.kill();
+    await this.leader();
+    await leader.launch();
+    await this.serving();
   }
 
   /** Snapshots that its members have begun to send to anybody, by their logs. */
@@ -224,5 +246,10 @@ function javaWords(probePort: number): string[] {
     execFileSync("javac", ["-d", cwd, fileURLToPath(new URL("LeaderProbe.java", import.meta.url))]);
     execFileSync("jar", ["cfm", "probe.jar", "manifest", "LeaderProbe.class"], { cwd });
   }
-  return [`-javaagent:${cwd}/probe.jar=${probePort}`, `-Djdk.net.hosts.file=${cwd}/java-hosts`];
+  // A full collection is to leave no garbage, so that two of them can be compared.
+  return [
+    "-XX:MarkSweepDeadRatio=0",
+    `-javaagent:${cwd}/probe.jar=${probePort}`,
+    `-Djdk.net.hosts.file=${cwd}/java-hosts`,
+  ];
 }

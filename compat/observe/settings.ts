@@ -4,7 +4,7 @@ import { fileURLToPath } from "node:url";
 import { configOf } from "../../test/support/reconfigure.ts";
 import { change } from "../ensemble/configs.ts";
 import { askWord } from "../fourletter/rawClient.ts";
-import { refuses } from "./badInput.ts";
+import { refuses, requireRefusal } from "./badInput.ts";
 import { Load } from "./clients.ts";
 import { Observer } from "./observer.ts";
 import { Member, Production, type Keys } from "./production.ts";
@@ -69,6 +69,20 @@ async function takesFreeId(): Promise<void> {
   const observer = await Observer.start(production.addresses());
   requireEqual(observer.first["id"], 253, "its id beside an observer with 254");
   await observer.stop();
+}
+
+/** It would count as a voter and never vote. */
+async function isAddedAsVoter(): Promise<void> {
+  const production = await Production.own({ kind: "apache-3.9.6", keys: dynamic });
+  const observer = await Observer.start(production.addresses());
+  const added = await Member.at(production.folder, 254, "zabra");
+  await change(
+    () => production.members[0],
+    { joining: added.joining() },
+    () => undefined,
+  );
+  await requireRefusal(observer, [/voter/]);
+  await Load.start(production.members);
 }
 
 async function fromFollower(kind: string): Promise<void> {
@@ -163,6 +177,7 @@ function forKinds(name: string, kinds: readonly string[], run: (kind: string) =>
 export const settingsChecks: Check[] = [
   ...forKinds("takes over a new list of members", ["apache-3.9.6", "apache-3.6.4", "zabra"], reconfigured),
   ...forKinds("takes the highest free id", ["apache-3.9.6"], takesFreeId),
+  ...forKinds("ends when it is added as a voter", ["apache-3.9.6"], isAddedAsVoter),
   ...forKinds("observerMasterPort", ["apache-3.9.6", "zabra"], fromFollower),
   ...forKinds("TLS between servers, and bad input", ["apache-3.9.6", "zabra"], overTls),
   ...forKinds(
