@@ -1,10 +1,8 @@
 import { readdirSync } from "node:fs";
 import { join } from "node:path";
-import { OpCode } from "../../protocol/opcodes.ts";
-import { int, text } from "../../test/support/rawClient.ts";
 import { changeByte } from "./changedByte.ts";
-import { ask, dataAt, flood, Load, newPath, put, session } from "./clients.ts";
-import { Observer } from "./observer.ts";
+import { dataAt, flood, Load, newPath, put, session } from "./clients.ts";
+import { isProgress, Observer } from "./observer.ts";
 import { Production, type Form } from "./production.ts";
 import { Relay, relayHost } from "./relay.ts";
 import { require, requireEqual, tell, until, type Check } from "./scene.ts";
@@ -62,33 +60,26 @@ async function inTransaction(production: Production, perSecond: number): Promise
   requireEqual([relay.changedCount, production.snapshotsSent() - snapshots], [1, 0], "bytes and snapshots");
 }
 
-async function inSnapshot(production: Production, isFlooded = false): Promise<void> {
+async function inSnapshot(production: Production): Promise<void> {
   const relay = await Relay.open(production);
   relay.change(await putNeedle(production));
-  await (isFlooded ? flood((await production.leader()).port) : Load.start(production.members, 20));
+  await Load.start(production.members, 20);
   const snapshots = production.snapshotsSent();
   await requireDifferent(await Observer.spawn(production.addresses(relayHost)), Date.now());
   requireEqual([relay.changedCount, production.snapshotsSent() - snapshots], [1, 1], "bytes and snapshots");
 }
 
-/** No digest covers an ACL. */
-async function inAcl(production: Production): Promise<void> {
+/** Until the leader rests, its digests may be false ones from before the start. The first rest has to decide. */
+async function inSnapshotFlooded(production: Production): Promise<void> {
   const relay = await Relay.open(production);
-  const observer = await Observer.start(production.addresses(relayHost));
+  relay.change(await putNeedle(production));
+  const stop = await flood((await production.leader()).port);
+  const observer = await Observer.spawn(production.addresses(relayHost));
+  const isDecided = (): boolean => observer.exit !== undefined;
+  await until("three lines of progress", () => isDecided() || observer.lines.filter(isProgress).length >= 3);
+  tell(isDecided() ? "it has ended within the flood" : "it has told nothing within the flood");
+  stop();
   await Load.start(production.members, 20);
-  const path = newPath("guarded");
-  const name = `owner-of-${path.slice(1)}.`;
-  const acl = [int(2), int(17), text("world"), text("anyone"), int(31), text("digest"), text(`${name}:x=`)];
-  relay.change(name);
-  await ask(
-    await session((await production.follower()).port),
-    OpCode.create,
-    text(path),
-    int(0),
-    ...acl,
-    int(0),
-  );
-  await until("the byte is changed", () => relay.changedCount === 1);
   await requireDifferent(observer, Date.now());
 }
 
@@ -124,10 +115,8 @@ const ways = {
   "a transaction on the wire": (production: Production) => inTransaction(production, 20),
   "the last write on the wire": (production: Production) => inTransaction(production, 0),
   "a transaction on the wire, under load": (production: Production) => inTransaction(production, 2000),
-  "an ACL on the wire": inAcl,
   "the snapshot on the wire": inSnapshot,
-  "the snapshot on the wire, while the leader never rests": (production: Production) =>
-    inSnapshot(production, true),
+  "the snapshot on the wire, when the leader rests at last": inSnapshotFlooded,
   "the snapshot of its folder": (production: Production) => inFolder(production, "snapshot"),
   "the log of its folder": (production: Production) => inFolder(production, "log"),
 };

@@ -3,7 +3,7 @@ import { createHash } from "node:crypto";
 import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
-import { refuses, requireRefusal } from "./badInput.ts";
+import { requireRefusal } from "./badInput.ts";
 import { newPath, writeOften } from "./clients.ts";
 import { LeaderWatch } from "./leaderWatch.ts";
 import { Observer, signal } from "./observer.ts";
@@ -136,7 +136,10 @@ async function cutOff(scene: Scene, moment: Moment): Promise<void> {
 
 async function tooLarge({ production, watch, name }: Scene): Promise<void> {
   const relay = await Relay.open(production);
-  await refuses(production.addresses(relayHost), [/--max-snapshot/], ["--max-snapshot", "5m"]);
+  const observer = await Observer.spawn(production.addresses(relayHost), { words: ["--max-snapshot", "5m"] });
+  await requireRefusal(observer, [/--max-snapshot/]);
+  // It has to remember the snapshot, or a loop of restarts would ask for more.
+  requireEqual(readdirSync(observer.dataDir), ["observe.json"], "what is left in its folder");
   await watch.isFree();
   await watch.end(name, `ends with 1 after ${Math.round(relay.leaderBytes / 1e6)} MB`, 1);
   require(relay.leaderBytes < 40e6, `the leader has sent ${relay.leaderBytes} bytes`);

@@ -4,7 +4,7 @@ import { createBody, int, long, text, type RawClient } from "../../test/support/
 import { change } from "../ensemble/configs.ts";
 import { pause } from "../ensemble/members.ts";
 import { seeded } from "../folders/roundSettings.ts";
-import { ask, dataAt, flood, Load, multiBody, newPath, session, setBody } from "./clients.ts";
+import { ask, dataAt, flood, Load, multiBody, newPath, session, setBody, writeOften } from "./clients.ts";
 import { Observer, signal } from "./observer.ts";
 import { Production, type Member } from "./production.ts";
 import { requireEqual, tell, until, type Check } from "./scene.ts";
@@ -208,6 +208,40 @@ async function flooded(kind: string): Promise<void> {
   await day.observer.stop();
 }
 
+/** The digests of the root and of a path that is not ASCII; the latter depends on the charset of the leader's JVM. */
+async function oddPaths(kind: string, charset: string): Promise<void> {
+  const production = await Production.own({ kind, props: [`-Dfile.encoding=${charset}`] });
+  const client = await session((await production.leader()).port);
+  await ask(client, OpCode.create, createBody("/früh"));
+  let observer = await Observer.start(production.addresses());
+  const isBelieved = async (): Promise<void> => {
+    // Longer than it takes to tell a difference: first in silence, then beside writes.
+    await pause(4000);
+    await writeOften((await production.follower()).port, newPath("plain"), 10);
+    await pause(4000);
+    await observer.hasTreeOf(production);
+    tell(JSON.stringify(await observer.progress()));
+    requireNothingTold(observer);
+  };
+  const operations = [
+    [OpCode.setData, setBody("/", "root")],
+    [OpCode.create, createBody("/x")],
+  ] as const;
+  client.socket.cork();
+  client.send(1, OpCode.multi, multiBody(operations));
+  client.send(2, OpCode.setData, setBody("/x", "behind"));
+  client.socket.uncork();
+  requireEqual([(await client.next())?.err, (await client.next())?.err], [0, 0], "the answers");
+  await isBelieved();
+  for (const path of ["/größe", "/größe/子"]) await ask(client, OpCode.create, createBody(path));
+  await ask(client, OpCode.setData, setBody("/früh", "spät"));
+  await isBelieved();
+  await observer.stop();
+  observer = await Observer.start(production.addresses(), { dataDir: observer.dataDir });
+  await isBelieved();
+  await observer.stop();
+}
+
 /** @param passes How often each kind of event happens. */
 export function ordinaryChecks(seed: number, passes: number): Check[] {
   const days = ["apache-3.9.6", "apache-3.6.4", "apache-3.4.14", "zabra"].map((kind) => ({
@@ -215,5 +249,9 @@ export function ordinaryChecks(seed: number, passes: number): Check[] {
     run: () => work(kind, seed, passes),
   }));
   const name = "ordinary work apache-3.9.6: false digests while the leader never rests";
-  return [...days, { name, run: () => flooded("apache-3.9.6") }];
+  const paths = ["UTF-8", "US-ASCII"].map((charset) => ({
+    name: `ordinary work apache-3.9.6: odd paths with ${charset}`,
+    run: () => oddPaths("apache-3.9.6", charset),
+  }));
+  return [...days, ...paths, { name, run: () => flooded("apache-3.9.6") }];
 }
