@@ -9,7 +9,7 @@ import { root } from "../deploy/image.ts";
 import { check, end } from "../ensemble/checks.ts";
 import { builder } from "./buildImage.ts";
 import { helmPackages, installed } from "./kubernetesTools.ts";
-import { podmanIn, whyNoPodman } from "./podman.ts";
+import { apart, podmanIn, whyNoPodman } from "./podman.ts";
 import { run, skipFor, whyNotWith } from "./programs.ts";
 
 skipFor(whyNotWith("git", "dpkg-deb") ?? whyNoPodman());
@@ -20,6 +20,7 @@ const copy = join(folder, "copy");
 const release = join(copy, "dist", "release");
 const env = await builder();
 const type = (script: string, cwd = copy): Promise<string> => run(["bash", "-ec", script], { cwd, env });
+const withNetwork = apart.filter((word) => word !== "--net");
 
 mkdirSync(copy);
 const copying = 'git ls-files -z | xargs -0 cp -a --parents -t "$0" && cp -a node_modules "$0"';
@@ -43,7 +44,7 @@ await check("npm version gives the notes and the commands of the manual their ve
 await check("one command makes all files", async () => {
   // With these layers in its cache, the build needs none of this machine's settings for npm.
   await type("npx tsx compat/engines/buildImage.ts");
-  await run(["unshare", "--mount", "sh", "-c", `npm run release && podman rmi zabra:${version}`], {
+  await run([...withNetwork, "sh", "-c", `npm run release && podman rmi zabra:${version}`], {
     cwd: copy,
     env,
   });
@@ -64,7 +65,7 @@ await check("each file has that version", async () => {
     assert.ok((await type(`${program} --version`, release)).includes(version), program);
   const image = `podman load -qi *-image-*.tar >&2; podman run --rm --network=none zabra:${version} zabra --version`;
   const options = { cwd: release, env: podmanIn(join(folder, "podman")) };
-  assert.ok((await run(["unshare", "--mount", "sh", "-ec", image], options)).includes(version));
+  assert.ok((await run([...withNetwork, "sh", "-ec", image], options)).includes(version));
   assert.equal(await type("dpkg-deb --field *.deb Version", release), "9.8.7~rc.1\n");
   assert.match(await type("helm template zk *-chart.tgz", release), /image: "?\S*zabra:9\.8\.7-rc\.1/);
 });
