@@ -62,7 +62,7 @@ export const patient = { minSessionTimeout: "3600000", maxSessionTimeout: "36000
 
 const certificates = join(root, "test", "fixtures", "tls");
 /** Keys for a port with TLS that asks clients for no certificate. Apache has such a port with Netty only. */
-const tlsKeys = {
+export const tlsKeys = {
   serverCnxnFactory: "org.apache.zookeeper.server.NettyServerCnxnFactory",
   "ssl.keyStore.location": join(certificates, "server.pem"),
   "ssl.trustStore.location": join(certificates, "ca.pem"),

@@ -1,13 +1,13 @@
 // Sessions and memory, ours, Apache's and the floor in turns: connections that come and go, one change to many watchers,
 // idle sessions, many znodes: npm run bench:sessions -- [--rounds 3] [--servers zabra,apache,floor] [--nodes 200000]
-// [churn watchers idle nodes]
+// [--idle 5000] [--tls] [churn watchers idle nodes]
 import { parseArgs } from "node:util";
 import { Durations } from "../src/shell/bench/durations.ts";
 import { LoadClient } from "../src/shell/bench/benchClient.ts";
 import { createRequest, setRequest } from "../src/shell/bench/benchWorks.ts";
 import { Comparison } from "./comparison.ts";
 import { data, makeNodes, watchRequest } from "./manyNodes.ts";
-import { Folder, memoryMbOf, serverNames, ServerProcess } from "./serverProcess.ts";
+import { Folder, memoryMbOf, patient, serverNames, ServerProcess } from "./serverProcess.ts";
 import { tellConditions } from "./conditions.ts";
 
 tellConditions();
@@ -18,16 +18,18 @@ const { values, positionals } = parseArgs({
     rounds: { type: "string", default: "3" },
     servers: { type: "string", default: "zabra,apache,floor" },
     nodes: { type: "string", default: "200000" },
+    idle: { type: "string", default: "5000" },
+    tls: { type: "boolean", default: false },
   },
 });
-const names = serverNames(values.servers);
+const names = serverNames(values.servers).filter((name) => name !== "floor" || !values.tls);
 const nodes = Number(values.nodes);
 const watchers = 1000;
 const watchersPerSession = 10;
 /** So many of them hear of a change at once: to read a thousand sockets takes this program as long as a server needs to write. */
 const listeners = 50;
 const changes = 20;
-const idleSessions = 5000;
+const idleSessions = Number(values.idle);
 const churners = 16;
 const churnMs = 4000;
 
@@ -128,7 +130,7 @@ for (let round = 0; round < Number(values.rounds); round++) {
       // The floor has no znodes.
       if (name === "floor" && measure === manyNodes) continue;
       const folder = new Folder();
-      const server = await ServerProcess.start(name, folder);
+      const server = await ServerProcess.start(name, folder, measure === idle ? patient : {}, [], values.tls);
       await measure(server, {
         note: (title, value) => results.note(title, name, value),
         longest: (title, value) => results.noteLongest(title, name, value),

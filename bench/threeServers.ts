@@ -5,13 +5,15 @@ import { Place } from "../compat/ensemble/members.ts";
 import { addressOf, type Machines } from "../compat/ensemble/namespaces.ts";
 import { freePort } from "../test/support/freePorts.ts";
 
+type Keys = Readonly<Record<string, string>>;
+
 /**
  * Three servers of a kind with usual settings and these keys, not launched yet; gone when the work is done.
  * @param machines Where they run, if not all here.
  */
 export async function withThreeServers(
   kind: string,
-  more: Readonly<Record<string, string>>,
+  more: Keys | ((sid: number) => Keys),
   work: (places: readonly Place[]) => Promise<void>,
   machines: Machines | null = null,
 ): Promise<void> {
@@ -23,13 +25,13 @@ export async function withThreeServers(
     syncLimit: "5",
     snapCount: "100000",
     preAllocSize: "65536",
-    ...more,
   };
   const hostOf = (sid: number): string => (machines === null ? "127.0.0.1" : addressOf(sid));
   for (const { sid } of places)
     keys[`server.${sid}`] = `${hostOf(sid)}:${await freePort()}:${await freePort()}`;
   for (const place of places) {
-    await place.prepare({ ...keys, clientPortAddress: hostOf(place.sid) });
+    const own = typeof more === "function" ? more(place.sid) : more;
+    await place.prepare({ ...keys, ...own, clientPortAddress: hostOf(place.sid) });
     if (machines === null) continue;
     await machines.forward(place.port, place.sid);
     place.prefix = machines.prefixOf(place.sid);

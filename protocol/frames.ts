@@ -1,3 +1,6 @@
+/** Shared, because thousands of idle connections hold nothing. */
+const none = new Uint8Array(0);
+
 /** The receiver of the frames that a `FrameSplitter` cuts out. */
 export interface FrameSink {
   /**
@@ -26,7 +29,7 @@ export class FrameSplitter {
   /**
    * #held[#heldStart, #heldEnd) is an unfinished frame with its length, or the rest after the sink's stop.
    */
-  #held: Uint8Array = new Uint8Array(0);
+  #held: Uint8Array = none;
   #heldStart = 0;
   #heldEnd = 0;
   #stopped = false;
@@ -74,13 +77,13 @@ export class FrameSplitter {
   /** Drops the bytes held. No more frames are handed over. */
   end(): void {
     this.#dead = true;
-    this.#keep(new Uint8Array(0));
+    this.#keep(none);
   }
 
   /** Returns the bytes held and forgets them, for the reader that takes over after `onLength`. */
   takeHeld(): Uint8Array {
     const rest = this.#held.slice(this.#heldStart, this.#heldEnd);
-    this.#keep(new Uint8Array(0));
+    this.#keep(none);
     return rest;
   }
 

@@ -3,6 +3,12 @@ import { isLittleEndian, longCell, longHalves, lowerHalf, upperHalf } from "../l
 import { writeText } from "./textCache.ts";
 import { allocateUnwritten, encodeString, type Bytes } from "./strings.ts";
 
+/** The block of all writers without room, so that they take no memory of their own. */
+const noBlock = allocateUnwritten(0);
+const noView = new DataView(noBlock.buffer, 0, 0);
+/** The first block of such a writer is at least this large. */
+const firstCapacity = 256;
+
 /**
  * Writes jute's primitive types into one growing block. `beginFrame` and `endFrame` fill in a length that is
  * known only afterwards. So a frame is written once and never copied. Blocks are not cleared, but only bytes
@@ -21,16 +27,16 @@ export class JuteWriter {
   /** @param allocate Returns a new block, which must begin where its memory does. */
   constructor(capacity = 256, allocate = allocateUnwritten) {
     this.#allocate = allocate;
-    this.#bytes = allocate(capacity);
+    this.#bytes = capacity === 0 ? noBlock : allocate(capacity);
     this.#buffer = this.#bytes.buffer;
-    this.#view = new DataView(this.#buffer);
+    this.#view = capacity === 0 ? noView : new DataView(this.#buffer);
     this.#capacity = capacity;
   }
 
   #useBlock(bytes: Bytes): void {
     this.#bytes = bytes;
     this.#buffer = bytes.buffer;
-    this.#view = new DataView(this.#buffer);
+    this.#view = bytes === noBlock ? noView : new DataView(this.#buffer);
     this.#capacity = bytes.length;
   }
 
@@ -48,7 +54,7 @@ export class JuteWriter {
 
   /** Keeps `reserve` small, so that V8 inlines it into the many functions that call it. */
   #grow(size: number): void {
-    const grown = this.#allocate(Math.max(this.length + size, this.#capacity * 2));
+    const grown = this.#allocate(Math.max(this.length + size, this.#capacity * 2 || firstCapacity));
     grown.set(this.#bytes.subarray(0, this.length));
     this.#useBlock(grown);
   }
@@ -83,7 +89,7 @@ export class JuteWriter {
    */
   detach(capacity = 256): Uint8Array {
     const out = this.#bytes.subarray(0, this.length);
-    this.#useBlock(this.#allocate(capacity));
+    this.#useBlock(capacity === 0 ? noBlock : this.#allocate(capacity));
     this.length = 0;
     return out;
   }

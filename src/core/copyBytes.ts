@@ -18,8 +18,10 @@ const sharedBytesMax = 4096;
  * array with memory of its own would cost many times as much to allocate and to collect.
  */
 export class Slab {
-  /** The block with the most recent piece. */
-  block: Bytes = allocateUnwritten(blockBytes);
+  /**
+   * The block with the most recent piece. Many slabs are never used, so the first piece makes the first one.
+   */
+  block: Bytes = allocateUnwritten(0);
   /** The memory of that block. */
   memory: ArrayBufferLike = this.block.buffer;
   #shared = this.block;
@@ -34,7 +36,7 @@ export class Slab {
       this.block.set(bytes.subarray(start, end));
       return 0;
     }
-    if (this.#used + size > blockBytes) {
+    if (this.#used + size > this.#shared.length) {
       this.#shared = allocateUnwritten(blockBytes);
       this.#used = 0;
     }

@@ -50,6 +50,11 @@ export class LimitedProgram {
     return this.#child.exitCode === null && this.#child.signalCode === null;
   }
 
+  /** Makes it stand still, until SIGKILL ends it. */
+  pause(): void {
+    this.#child.kill("SIGSTOP");
+  }
+
   /** Ends it, by default as an operator does; answers the exit code, null after a signal that ends it at once. */
   async stop(signal: NodeJS.Signals = "SIGTERM"): Promise<number | null> {
     if (!this.isRunning) return this.#child.exitCode;

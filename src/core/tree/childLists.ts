@@ -4,9 +4,10 @@ import type { ChildList } from "./childOrder.ts";
 import type { ChildOrder } from "./childOrder.ts";
 import type { NamesAndParents } from "./namesAndParents.ts";
 
-/** Maximum number of lists that are kept, and their maximum length. */
+/** Maximum number of lists that are kept, the length of one, and that of all together. */
 const listsMax = 128;
-const listBytesMax = 32 * 1024;
+const listBytesMax = 1024 * 1024;
+const listsBytesMax = 8 * 1024 * 1024;
 /** From this number of children on, a list is kept in pieces. */
 export const inPiecesMin = 4096;
 /** Maximum size of all lists in pieces together. */
@@ -43,9 +44,8 @@ const askedOnce: ChildList = {
  */
 export class ChildLists {
   readonly #names: NamesAndParents;
-  /** The znodes whose complete list is kept. A new one takes the oldest place. */
-  readonly #owners: (ChildOrder | null)[] = Array.from({ length: listsMax }, () => null);
-  #next = 0;
+  /** The znodes whose complete list is kept, or was until it changed, the oldest first. */
+  readonly #owners = new Set<ChildOrder>();
   /** All znodes whose list is in pieces. The last entry was requested most recently. */
   readonly #pieces = new Map<ChildOrder, ChildPieces>();
 
@@ -96,16 +96,25 @@ export class ChildLists {
     return nameLength;
   }
 
-  #keep(children: ChildOrder, list: ChildList): void {
-    const before = this.#owners[this.#next];
-    if (before?.list instanceof WholeList) before.list = null;
-    this.#owners[this.#next] = children;
-    this.#next = (this.#next + 1) % listsMax;
+  #keep(children: ChildOrder, list: WholeList): void {
+    const owners = this.#owners;
+    const kept = (owner: ChildOrder): number =>
+      owner.list instanceof WholeList ? owner.list.bytes.length : 0;
+    owners.delete(children);
+    let bytes = list.bytes.length;
+    for (const owner of owners) bytes += kept(owner);
+    for (const owner of owners) {
+      if (owners.size < listsMax && bytes <= listsBytesMax) break;
+      bytes -= kept(owner);
+      if (owner.list instanceof WholeList) owner.list = null;
+      owners.delete(owner);
+    }
+    owners.add(children);
     children.list = list;
   }
 
   clear(): void {
-    this.#owners.fill(null);
+    this.#owners.clear();
     this.#pieces.clear();
   }
 }

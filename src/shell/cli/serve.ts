@@ -17,6 +17,7 @@ import { stopOnSignals, type RunningServer } from "./signals.ts";
 import { logProcessErrors } from "./uncaughtErrors.ts";
 import type { RunHooks } from "../server/server.ts";
 import { tellServiceManager } from "./systemdNotify.ts";
+import { keepYoungGenerationSmall } from "./youngGeneration.ts";
 
 type ServeCommand = Extract<Command, { kind: "serve" }>;
 
@@ -122,13 +123,15 @@ async function runUntilClosed(
   const { log, started } = programLog(options);
   const forgetErrors = logProcessErrors(log);
   for (const { level: noticeLevel, text } of loaded.notices) log[noticeLevel](text);
-  const starting = runServer(loaded.config, { log, ownsProcess: true });
+  let atWork: RunHooks["atWork"];
+  const starting = runServer(loaded.config, { log, ownsProcess: true, atWork: (core) => atWork?.(core) });
   const signals = stopOnSignals(starting, log);
   try {
     const server = await Promise.race([starting, signals.leaving]);
     if (server === null) return ExitCode.EXECUTION_FINISHED;
     started();
     collectLater();
+    atWork = keepYoungGenerationSmall();
     void tellServiceManager(log);
     const { exitCode } = await server.closed;
     return exitCode;

@@ -7,7 +7,7 @@ import {
   type MemoryLimit,
   type MemoryUse,
 } from "./memoryUse.ts";
-import { clearInterval, delay, setInterval, steadyMs } from "../../node/realTime.ts";
+import { clearTimeout, delay, setTimeout, steadyMs } from "../../node/realTime.ts";
 
 /** Callbacks through which the guard reads and informs the server. */
 export interface MemoryGuardHost {
@@ -51,6 +51,9 @@ const programBytes = 20 * 1024 * 1024;
  */
 const lookIntervalMs = 100;
 const looksPerCheck = 5;
+const checkIntervalMs = lookIntervalMs * looksPerCheck;
+/** Pause while nothing happens and much memory is free. A check takes more time than all else then. */
+const idleIntervalMs = 10_000;
 /**
  * The configured limit is at least this many times the memory in use after the start. So data that is already
  * there never keeps clients from working.
@@ -79,6 +82,9 @@ export class MemoryGuard {
   readonly #host: MemoryGuardHost;
   readonly #memory: ProcessMemory;
   #timer: NodeJS.Timeout | null = null;
+  #lookCount = 0;
+  #isStirred = false;
+  #isIdle = false;
   #level: MemoryLevel = "enough";
   #scarcity = 0;
   #process: MemoryUse | null = null;
@@ -103,17 +109,38 @@ export class MemoryGuard {
   /** Called when the data is loaded. */
   start(): void {
     this.#allowedMin = (this.#allowedUse()?.used ?? 0) * loadedFactor;
-    let looks = 0;
-    this.#timer = setInterval(() => {
-      if (++looks % looksPerCheck === 0) this.check();
-      else if (this.#process !== null && this.#process.used > this.#process.limit / 2) this.#lookAtProcess();
-    }, lookIntervalMs);
-    this.#timer.unref();
+    this.#sleep(checkIntervalMs);
   }
 
   stop(): void {
-    if (this.#timer !== null) clearInterval(this.#timer);
+    if (this.#timer !== null) clearTimeout(this.#timer);
     this.#timer = null;
+    this.#isIdle = false;
+  }
+
+  /** Called when a client has sent something, or a transaction is logged. Memory may grow then. */
+  stir(): void {
+    this.#isStirred = true;
+    if (this.#isIdle) this.#sleep(checkIntervalMs);
+  }
+
+  #sleep(ms: number): void {
+    this.stop();
+    this.#isIdle = ms === idleIntervalMs;
+    this.#timer = setTimeout(() => this.#wake(), ms).unref();
+  }
+
+  #wake(): void {
+    if (!this.#isHalfUsed() || ++this.#lookCount % looksPerCheck === 0) this.check();
+    else this.#lookAtProcess();
+    if (this.#timer === null) return;
+    const isCalm = !this.#isStirred && this.#scarcity < enoughScarcity;
+    this.#isStirred = false;
+    this.#sleep(this.#isHalfUsed() ? lookIntervalMs : isCalm ? idleIntervalMs : checkIntervalMs);
+  }
+
+  #isHalfUsed(): boolean {
+    return this.#process !== null && this.#process.used > this.#process.limit / 2;
   }
 
   /** Called when something large has become garbage. It is collected unless there is enough memory. */
@@ -135,6 +162,7 @@ export class MemoryGuard {
 
   /** Checks the heap if enough bytes came in since the last check. `bytes` is the total of all clients. */
   received(bytes: number): void {
+    this.stir();
     if (Math.abs(bytes - this.#receivedBytes) < lookBytes) return;
     this.#receivedBytes = bytes;
     this.#look();

@@ -17,6 +17,12 @@ import type { AcceptedSocket, TlsAcceptor } from "../tls/tlsAcceptor.ts";
 import { steadyMs } from "../../node/realTime.ts";
 import type { ZabraError } from "../../core/zabraError.ts";
 
+/**
+ * Connections that may wait to be accepted. The system lowers it to its own limit (net.core.somaxconn). Node
+ * accepts one in each turn, and a client whose connection is dropped tries again after a second or more.
+ */
+const backlogDefault = 65_535;
+
 /** The ports for clients: plain, TLS or both on one port. Clients are served after `open`. */
 export class ClientPorts {
   readonly #config: ServerConfig;
@@ -227,7 +233,7 @@ export class ClientPorts {
       await listener.open({
         host,
         port,
-        backlog: clientPortListenBacklog > 0 ? clientPortListenBacklog : 511,
+        backlog: clientPortListenBacklog > 0 ? clientPortListenBacklog : backlogDefault,
         spareHost: this.#isDefaultHost() ? "::1" : undefined,
       });
     } catch (error) {

@@ -51,17 +51,20 @@ const writesAtOnce = 64;
 const outboxKeptBytes = 256 * 1024;
 /** How long a closed connection may take to send its last bytes. */
 const lingerMs = 5000;
+const none = new Uint8Array(0);
 
 /** One client's TCP or TLS connection. Splits input into frames, and writes all output of a turn at once. */
 export class ClientSocket implements FrameSink {
   readonly connection: ClientConnection;
   servedMs = -Infinity;
+  /** A client that only pings keeps no outbox. */
+  isAtWork = false;
   readonly #socket: ClientStream;
   readonly #host: SocketHost;
   readonly #splitter: FrameSplitter;
   readonly #secure: boolean;
   #word: ClientWord | null = null;
-  #extra: Uint8Array = new Uint8Array(0);
+  #extra: Uint8Array = none;
   #pausedByCore = false;
   #pausedByOutput = false;
   /** Since when over a megabyte has waited for the client; 0 if that is not so. */
@@ -190,8 +193,8 @@ export class ClientSocket implements FrameSink {
     else this.#socket.write(out.chunk());
     const unsent = this.#socket.writableLength;
     // A plain socket has copied the bytes once it has sent everything. TLS may still be encrypting them.
-    if (unsent === 0 && !this.#secure && out.capacity <= outboxKeptBytes) out.clear();
-    else out.detach(512);
+    if (unsent === 0 && !this.#secure && this.isAtWork && out.capacity <= outboxKeptBytes) out.clear();
+    else out.detach(this.isAtWork ? Math.min(Math.max(out.length, 512), outboxKeptBytes) : 0);
     if (unsent > readPauseBytes) {
       this.#pausedByOutput = true;
       if (this.#unreadSinceMs === 0) this.#unreadSinceMs = steadyMs();

@@ -12,6 +12,8 @@ const atWorkMs = 1000;
 export interface WaitingClient {
   /** Time when it was last served, on the monotonic clock. */
   servedMs: number;
+  /** Whether it was served shortly before that, too. */
+  isAtWork: boolean;
   /** Handles the client's waiting input. */
   goOn(): void;
 }
@@ -35,6 +37,7 @@ export class ClientTurns<T extends WaitingClient> {
     const { monotonicMs } = this.#clock;
     const isAtWork = monotonicMs - client.servedMs < atWorkMs;
     client.servedMs = monotonicMs;
+    client.isAtWork = isAtWork;
     return isAtWork || this.#places-- > 0;
   }
 

@@ -15,12 +15,13 @@ export class DueTimer {
   readonly #log: Log;
   /** Longest time that sessions get back after a stall. */
   readonly #holdMsMax: number;
-  readonly #stalls = new StallWatch();
+  readonly #stalls: StallWatch;
   #timer: NodeJS.Timeout | null = null;
   #timerDueMs = Infinity;
   /** Until this time no client counts as silent. Milliseconds of the monotonic clock. */
   #heldUntilMs = 0;
   #isHolding = false;
+  #isGoingOn = false;
 
   constructor({ config, log, clock, life, turn, machines }: ServerContext) {
     this.#clock = clock;
@@ -29,10 +30,7 @@ export class DueTimer {
     this.#turn = turn;
     this.#log = log;
     this.#holdMsMax = config.sessions.tickTimeMs;
-  }
-
-  start(): void {
-    this.#stalls.start();
+    this.#stalls = new StallWatch(config.sessions.tickTimeMs);
   }
 
   stop(): void {
@@ -44,11 +42,32 @@ export class DueTimer {
   /** Called at the end of each turn. Sets the timer again if something has become due earlier. */
   keepUp(): void {
     if (this.#nextDueMs() < this.#timerDueMs) this.arm();
+    else this.#watch();
   }
+
+  /** Goes on with work that did not fit into a turn, and watches for stalls while they can cost a client. */
+  #watch(): void {
+    const { core } = this.#machines;
+    if (core === null || !this.#life.isServing) return;
+    if (core.connections.size > 0 || core.timeouts.size > 0 || core.sessions.count > 0) this.#stalls.start();
+    else this.#stalls.stop();
+    if (!core.hasWorkLeft || this.#isGoingOn) return;
+    // A timer would leave the processor idle for a millisecond after each portion.
+    this.#isGoingOn = true;
+    setImmediate(this.#goOn);
+  }
+
+  readonly #goOn = (): void => {
+    this.#isGoingOn = false;
+    const { core } = this.#machines;
+    if (this.#timer === null || core?.hasWorkLeft !== true) return;
+    this.#clock.enter();
+    this.#life.guarded(() => core.goOn(), undefined);
+    if (!this.#life.hasFailed) this.#turn.run();
+  };
 
   #nextDueMs(): number {
     const { core, peer } = this.#machines;
-    if (core?.hasWorkLeft === true) return this.#clock.monotonicMs;
     const coreDueMs = Math.max(core?.nextDueMs ?? Infinity, this.#heldUntilMs);
     return Math.min(coreDueMs, peer?.nextDueMs ?? Infinity);
   }
@@ -61,6 +80,7 @@ export class DueTimer {
     const delayMs = Math.min(Math.max(1, this.#timerDueMs - this.#clock.monotonicMs), 60_000);
     const atMs = this.#clock.monotonicMs + delayMs;
     this.#timer = setTimeout(() => this.#timeHasCome(atMs), delayMs);
+    this.#watch();
   }
 
   /**
@@ -88,8 +108,6 @@ export class DueTimer {
     if (this.#clock.monotonicMs >= this.#heldUntilMs) {
       this.#isHolding = false;
       this.#life.guarded(() => core?.tick(), undefined);
-    } else if (core?.hasWorkLeft === true) {
-      this.#life.guarded(() => core.goOn(), undefined);
     }
     this.#life.guarded(() => peer?.tick(), undefined);
     if (this.#life.hasFailed) return;

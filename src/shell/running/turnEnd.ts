@@ -8,7 +8,7 @@ import { clearImmediate, setImmediate } from "../../node/realTime.ts";
 export interface TurnParts {
   readonly storage: Pick<ServerStorage, "flush" | "flushIfDue" | "hasGathered">;
   readonly clients: { writeOut(): void };
-  readonly memory: Pick<MemoryGuard, "received">;
+  readonly memory: Pick<MemoryGuard, "received" | "stir">;
   readonly timer: { keepUp(): void };
 }
 
@@ -85,7 +85,10 @@ export class TurnEnd {
     if (parts === null) return;
     // Proposals are sent before the local sync begins, because a learner's ack takes longer than this
     // server's own.
-    if (this.member !== null && parts.storage.hasGathered) this.member.flush();
+    if (parts.storage.hasGathered) {
+      this.member?.flush();
+      parts.memory.stir();
+    }
     this.#isFlushing = true;
     parts.storage.flush();
     this.#isFlushing = false;

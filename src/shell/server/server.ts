@@ -43,6 +43,8 @@ export interface RunHooks {
   readonly log: Log;
   /** True if the process runs nothing but this server. Its main thread may then wait for the disk. */
   readonly ownsProcess?: boolean;
+  /** Called at each look at the memory: twice a second or more often, unless the server is idle. */
+  readonly atWork?: ((core: ZooKeeperServer) => void) | undefined;
   /** Only a test server (src/testing) has them. */
   readonly seams?: TestSeams;
   /** Only `zabra observe` has one. */
@@ -87,7 +89,7 @@ export class Server {
   constructor(
     config: ServerConfig,
     durable: DurableDisk | null,
-    { log, ownsProcess = false, seams, guest }: RunHooks,
+    { log, ownsProcess = false, atWork, seams, guest }: RunHooks,
   ) {
     this.#seams = seams;
     this.#guest = guest;
@@ -109,7 +111,11 @@ export class Server {
     this.#clients = new ClientDoor(this.#context, seams?.client);
     this.#timer = new DueTimer(this.#context);
     const memoryHost: MemoryGuardHost = {
-      looked: (state) => this.#machines.core?.memoryIs(state),
+      looked: (state) => {
+        const { core } = this.#machines;
+        core?.memoryIs(state);
+        if (core !== null) atWork?.(core);
+      },
       report: (level, text) => (level === "enough" ? log.info(text) : log.error(text)),
       held: () => this.#machines.core?.held ?? [],
       relieve: () => this.#clients.dropStuck(),
@@ -327,7 +333,6 @@ export class Server {
     this.#life.started();
     this.#memory.start();
     this.#pauses.start();
-    this.#timer.start();
     this.#disk.startPurge();
   }
 

@@ -105,7 +105,7 @@ export class ClientConnection implements Watcher, Expiring {
   readonly origin: ConnectionOrigin;
   readonly stats = new ConnectionStats();
   /** Replies and events that are not written yet. The shell writes them out and empties it. */
-  readonly out = new JuteWriter(512);
+  readonly out = new JuteWriter(0);
   /** Belongs to the shell; the core never reads it. */
   transport: object | null = null;
   phase: ConnectionPhase = "new";

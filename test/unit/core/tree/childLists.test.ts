@@ -64,6 +64,28 @@ describe("ChildLists", () => {
     askAll();
   });
 
+  it("keeps a list of a thousand long names, and forgets the oldest of too many such lists", () => {
+    const table = new NodeTable();
+    table.add("", noNode, null, acl);
+    const parents = Array.from({ length: 10 }, (_, i) => `/p${i}`);
+    for (const path of parents) {
+      table.add(path, table.find(""), null, acl);
+      for (let i = 0; i < 1000; i++)
+        table.add(`${path}/${String(i).padStart(900, "n")}`, table.find(path), null, acl);
+      for (let times = 0; times < 2; times++) ask(table, path);
+    }
+    let written = 0;
+    const writeName = table.names.writeName.bind(table.names);
+    table.names.writeName = (slot, writer): void => {
+      written++;
+      writeName(slot, writer);
+    };
+    ask(table, "/p9");
+    expect(written).to.equal(0);
+    ask(table, "/p0");
+    expect(written).to.equal(1000);
+  });
+
   it("returns the current names, even if the list was requested many times before a change", () => {
     const table = new NodeTable();
     table.add("", noNode, null, acl);

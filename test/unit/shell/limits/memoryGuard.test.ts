@@ -64,6 +64,20 @@ describe("MemoryGuard", () => {
     expect(texts[0]).to.match(/300 of 225 MB of the limit/);
   });
 
+  it("looks again when something happens, after it has gone to sleep", async () => {
+    const looked = async (count: number): Promise<void> => {
+      while (states.length < count) await new Promise((resolve) => setTimeout(resolve, 10));
+    };
+    const watched = guard();
+    watched.start();
+    await looked(1);
+    heap = 95;
+    watched.stir();
+    await looked(2);
+    watched.stop();
+    expect(told).to.deep.equal(["short"]);
+  }).timeout(8000);
+
   it("reports once that memory is short, and names the nearest limit", () => {
     const watched = guard();
     [heap, machine] = [50, 93];

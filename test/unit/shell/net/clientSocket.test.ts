@@ -93,6 +93,19 @@ describe("ClientSocket", () => {
       bench.socket.destroy();
     });
 
+  it("keeps no outbox for a client that only pings", () => {
+    const { client, socket } = new Bench();
+    socket.write = (): boolean => true;
+    const { out } = client.connection;
+    const capacities = [false, true].map((isAtWork) => {
+      client.isAtWork = isAtWork;
+      out.writeInt(1);
+      client.flush();
+      return out.capacity;
+    });
+    expect(capacities).to.deep.equal([0, 256]);
+  });
+
   it("stops reading while the core accepts no more, and reads again when only an unfinished frame is left", async () => {
     const bench = new Bench();
     bench.goesOn = false;

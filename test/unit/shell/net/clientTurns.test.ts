@@ -6,7 +6,11 @@ const clock = { monotonicMs: 1_000_000 };
 
 describe("ClientTurns", () => {
   let served = 0;
-  const client = (servedMs: number): WaitingClient => ({ servedMs, goOn: () => void served++ });
+  const client = (servedMs: number): WaitingClient => ({
+    servedMs,
+    isAtWork: false,
+    goOn: () => void served++,
+  });
   beforeEach(() => (served = 0));
 
   it("spreads many clients that wake up at once over many turns, and serves an active client in each", async () => {

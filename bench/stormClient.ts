@@ -1,0 +1,126 @@
+import { connect, type Socket } from "node:net";
+import { connect as connectTls, createSecureContext } from "node:tls";
+import { FrameSplitter } from "../protocol/frames.ts";
+import { JuteWriter } from "../protocol/jute/writer.ts";
+import { OpCode } from "../protocol/opcodes.ts";
+import { ConnectRequest, ConnectResponse, SetDataRequest } from "../protocol/records/client.ts";
+
+/** That of Kafka's brokers. */
+const sessionTimeoutMs = 18_000;
+/** Java's client pauses for up to a second before it connects again. */
+const pauseMsMax = 1000;
+const pingXid = -2;
+const secureContext = createSecureContext();
+
+/** Where clients connect. */
+export interface StormPlace {
+  readonly ports: readonly number[];
+  readonly isTls: boolean;
+}
+
+/** A session that pings and comes back as Java's client does. */
+export class StormClient {
+  /** Called when it has its session, or has heard that the session has expired. */
+  onIn: () => void = () => undefined;
+  /** Called with the time that a request has taken, in ms. */
+  onAnswer: (ms: number) => void = () => undefined;
+  isIn = false;
+  expiredCount = 0;
+  readonly #place: StormPlace;
+  #turn: number;
+  #socket: Socket | null = null;
+  #sessionId = 0n;
+  #password: Uint8Array = new Uint8Array(16);
+  #sentMs: number[] = [];
+  #timer: NodeJS.Timeout | undefined;
+  #isOver = false;
+
+  /** @param turn Chooses its first server. */
+  constructor(place: StormPlace, turn: number) {
+    this.#place = place;
+    this.#turn = turn;
+    this.#connect();
+  }
+
+  #connect(): void {
+    const { ports, isTls } = this.#place;
+    const address = { host: "127.0.0.1", port: ports[this.#turn++ % ports.length] };
+    const socket = isTls
+      ? connectTls({ ...address, secureContext, rejectUnauthorized: false })
+      : connect(address);
+    this.#socket = socket;
+    const splitter = new FrameSplitter(1 << 20, {
+      onFrame: (bytes, start, end) => this.#onFrame(bytes.subarray(start, end)),
+      onBadLength: () => socket.destroy(),
+    });
+    socket.setNoDelay(true);
+    socket.on("data", (chunk: Buffer) => splitter.push(chunk));
+    socket.on("error", () => undefined).on("close", () => this.#lost());
+    this.#timer = setTimeout(() => socket.destroy(), sessionTimeoutMs / ports.length);
+    this.#send((writer) => {
+      const session = { sessionId: this.#sessionId, passwd: this.#password, timeOut: sessionTimeoutMs };
+      ConnectRequest.write(writer, { protocolVersion: 0, lastZxidSeen: 0n, ...session });
+      writer.writeBoolean(false);
+    });
+  }
+
+  #lost(): void {
+    clearTimeout(this.#timer);
+    this.isIn = false;
+    this.#sentMs = [];
+    if (!this.#isOver) this.#timer = setTimeout(() => this.#connect(), Math.random() * pauseMsMax);
+  }
+
+  #onFrame(frame: Uint8Array): boolean {
+    if (this.isIn) {
+      this.onAnswer(performance.now() - (this.#sentMs.shift() ?? Number.NaN));
+      return true;
+    }
+    const { sessionId, passwd, timeOut } = ConnectResponse.decode(frame.subarray(0, 36));
+    if (timeOut <= 0) this.expiredCount++;
+    this.#sessionId = sessionId;
+    this.#password = Uint8Array.from(passwd ?? []);
+    // The server closes the connection of an expired session, and the next one begins a new session.
+    if (timeOut <= 0) return false;
+    this.isIn = true;
+    clearTimeout(this.#timer);
+    this.#timer = setInterval(() => this.#ask(pingXid, OpCode.ping, () => undefined), sessionTimeoutMs / 3);
+    this.onIn();
+    return true;
+  }
+
+  /** Writes the root, if the client is connected. */
+  write(): void {
+    const record = { path: "/", data: new Uint8Array(100), version: -1 };
+    if (this.isIn) this.#ask(1, OpCode.setData, (writer) => SetDataRequest.write(writer, record));
+  }
+
+  #ask(xid: number, type: number, body: (writer: JuteWriter) => void): void {
+    this.#sentMs.push(performance.now());
+    this.#send((writer) => {
+      writer.writeInt(xid);
+      writer.writeInt(type);
+      body(writer);
+    });
+  }
+
+  #send(content: (writer: JuteWriter) => void): void {
+    const writer = new JuteWriter(256);
+    const mark = writer.beginFrame();
+    content(writer);
+    writer.endFrame(mark);
+    this.#socket?.write(writer.chunk());
+  }
+
+  /** Breaks the connection. The client comes back within a second. */
+  drop(): void {
+    this.isIn = false;
+    this.#socket?.destroy();
+  }
+
+  end(): void {
+    this.#isOver = true;
+    clearTimeout(this.#timer);
+    this.drop();
+  }
+}
