@@ -30,6 +30,8 @@ const watchersPerSession = 10;
 const listeners = 50;
 const changes = 20;
 const idleSessions = Number(values.idle);
+/** V8 collects garbage some time after the work has ended. */
+const idleMs = 40_000;
 const churners = 16;
 const churnMs = 4000;
 
@@ -107,7 +109,9 @@ async function idle({ address, pid }: ServerProcess, { note }: Notes): Promise<v
     const more = Array.from({ length: 100 }, () => LoadClient.open(address));
     sessions.push(...(await Promise.all(more)));
   }
-  note(`${idleSessions} idle sessions, MB`, memoryMbOf(pid, "VmRSS"));
+  note(`${idleSessions} idle sessions, just opened, MB`, memoryMbOf(pid, "VmRSS"));
+  await new Promise((resolve) => setTimeout(resolve, idleMs));
+  note(`the same after ${idleMs / 1000} s, MB`, memoryMbOf(pid, "VmRSS"));
   for (const session of sessions) session.drop();
 }
 

@@ -53,6 +53,9 @@ const outboxKeptBytes = 256 * 1024;
 const lingerMs = 5000;
 const none = new Uint8Array(0);
 
+const owner = Symbol("client");
+type OwnedStream = ClientStream & { readonly [owner]: ClientSocket };
+
 /** One client's TCP or TLS connection. Splits input into frames, and writes all output of a turn at once. */
 export class ClientSocket implements FrameSink {
   readonly connection: ClientConnection;
@@ -86,18 +89,34 @@ export class ClientSocket implements FrameSink {
     // Keeps Node from closing the socket as soon as the client disconnects. If many clients disconnect at
     // once, that work is spread over several turns.
     socket.allowHalfOpen = true;
-    socket.on("data", (chunk: Uint8Array) => this.#onData(chunk));
-    socket.on("drain", () => this.#onDrain());
-    socket.on("error", () => this.#onLeft());
-    socket.on("end", () => {
-      // After a four-letter word, a client may end its side and still wait for the answer.
-      if (this.#word === null || !this.#closing) this.#onLeft();
-    });
-    socket.on("close", () => {
-      this.#onLeft();
-      host.released(this);
-    });
+    const listeners = ClientSocket.#listeners;
+    const owned: OwnedStream = Object.assign(socket, { [owner]: this });
+    owned.on("data", listeners.data).on("drain", listeners.drain).on("error", listeners.error);
+    owned.on("end", listeners.end).on("close", listeners.close);
   }
+
+  /** All sockets share their listeners. Five closures would take a tenth of an idle session's memory. */
+  static readonly #listeners = {
+    data(this: OwnedStream, chunk: Uint8Array): void {
+      this[owner].#onData(chunk);
+    },
+    drain(this: OwnedStream): void {
+      this[owner].#onDrain();
+    },
+    error(this: OwnedStream): void {
+      this[owner].#onLeft();
+    },
+    end(this: OwnedStream): void {
+      const client = this[owner];
+      // After a four-letter word, a client may end its side and still wait for the answer.
+      if (client.#word === null || !client.#closing) client.#onLeft();
+    },
+    close(this: OwnedStream): void {
+      const client = this[owner];
+      client.#onLeft();
+      client.#host.released(client);
+    },
+  };
 
   #onData(chunk: Uint8Array): void {
     if (this.#closing) return;
