@@ -4,7 +4,7 @@ import { changeByte } from "./changedByte.ts";
 import { dataAt, flood, Load, newPath, put, session } from "./clients.ts";
 import { isProgress, Observer } from "./observer.ts";
 import { Production, type Form } from "./production.ts";
-import { Relay, relayHost } from "./relay.ts";
+import { atUsualPorts, Relay, relayHost } from "./relay.ts";
 import { require, requireEqual, tell, until, type Check } from "./scene.ts";
 
 /* One byte is changed somewhere, and the command has to tell. */
@@ -90,7 +90,8 @@ async function amongVoters(form: Form): Promise<void> {
   const needle = await putNeedle(production, path);
   const load = await Load.start(production.members, 200);
   const words = form.adminServers === "own" ? ["--admin-servers", production.adminServers] : [];
-  const observer = await Observer.start(production.addresses(), { words });
+  const addresses = form.adminServers === "own" ? production.addresses() : await atUsualPorts(production);
+  const observer = await Observer.start(addresses, { words });
   await load.goesOn(300);
   await observer.progress();
   await load.stop();
@@ -135,7 +136,7 @@ export const differenceChecks: Check[] = [
     run: () => amongVoters({ kind: "apache-3.9.6", adminServers: "own" }),
   },
   {
-    name: "difference apache-3.6.4: among voters, on port 8080",
+    name: "difference apache-3.6.4: among voters, on port 8080 beside 2181",
     run: () => amongVoters({ kind: "apache-3.6.4", adminServers: "usual", hosts }),
   },
 ];

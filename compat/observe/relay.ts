@@ -6,6 +6,20 @@ import { afterwards } from "./scene.ts";
 
 export const relayHost = "127.0.0.2";
 
+/** Gives each member the port 2181 of its own host, and answers these addresses. */
+export async function atUsualPorts({ members }: Production): Promise<string> {
+  for (const { host, port } of members) {
+    const server = createServer((near) => {
+      const far = connect(port, "127.0.0.1");
+      near.on("error", () => far.destroy()).pipe(far);
+      far.on("error", () => near.destroy()).pipe(near);
+    });
+    await once(server.listen(2181, host), "listening");
+    afterwards(() => server.close());
+  }
+  return members.map(({ host }) => `${host}:2181`).join();
+}
+
 /**
  * The network between an observer and an ensemble. It has the members' ports at another address, to which their name
  * leads while it is open. It reads no faster than the other end does, and an end that closes is closed on the other side.
