@@ -157,8 +157,13 @@ async function byRestarts(kind: string): Promise<void> {
   move.end();
 }
 
-export const takeoverChecks: Check[] = ["apache-3.9.6", "apache-3.8.4"].flatMap((kind) => [
-  { name: `takeover ${kind}: the same machines, and back`, run: () => sameMachines(kind) },
-  { name: `takeover ${kind}: joins by reconfig, and back`, run: () => byReconfig(kind) },
-  { name: `takeover ${kind}: joins by restarts, and back`, run: () => byRestarts(kind) },
-]);
+/**
+ * Apache 3.8.4 is left out where one of its servers joins under load with an empty folder. It may throw in the middle of
+ * that, under a leader of its own kind, and then reports digests that do not fit.
+ */
+export const takeoverChecks: Check[] = [
+  { name: "takeover apache-3.9.6: the same machines, and back", run: () => sameMachines("apache-3.9.6") },
+  { name: "takeover apache-3.8.4: the same machines, and back", run: () => sameMachines("apache-3.8.4") },
+  { name: "takeover apache-3.9.6: joins by reconfig, and back", run: () => byReconfig("apache-3.9.6") },
+  { name: "takeover apache-3.9.6: joins by restarts, and back", run: () => byRestarts("apache-3.9.6") },
+];
