@@ -86,11 +86,14 @@ if (reason !== null) {
 // The command takes the usual ports, and asks port 8080 of the members' hosts: here all of them are the checks' own.
 enterNamespace();
 leadNameTo("127.0.0.1");
+let isStopping = false;
 for (const name of ["SIGINT", "SIGTERM"])
   process.once(name, () => {
+    isStopping = true;
     void Promise.all([tidyUp(), Production.dropShared()]).finally(() => process.exit(1));
   });
-for (const one of chosen) await runOne(one);
+for (const one of chosen) if (!isStopping) await runOne(one);
 await Production.dropShared();
+if (isStopping) process.exit(1);
 process.stdout.write(harmTable());
 end(runFolder());
