@@ -110,18 +110,7 @@ export class Server {
     this.#disk = new ServerDisk(this.#context, durable);
     this.#clients = new ClientDoor(this.#context, seams?.client);
     this.#timer = new DueTimer(this.#context);
-    const memoryHost: MemoryGuardHost = {
-      looked: (state) => {
-        const { core } = this.#machines;
-        core?.memoryIs(state);
-        if (core !== null) atWork?.(core);
-      },
-      report: (level, text) => (level === "enough" ? log.info(text) : log.error(text)),
-      held: () => this.#machines.core?.held ?? [],
-      relieve: () => this.#clients.dropStuck(),
-      compact: () => this.#compaction.start(),
-    };
-    this.#memory = new MemoryGuard(memoryHost, processMemory(config.memoryLimit));
+    this.#memory = new MemoryGuard(this.#memoryHost(atWork), processMemory(config.memoryLimit));
     this.#turn.use({
       storage: this.#disk.storage,
       clients: this.#clients,
@@ -151,6 +140,20 @@ export class Server {
       guest,
     });
     seams?.opened({ context: this.#context, admit: (accepted) => this.#clients.accept(accepted) });
+  }
+
+  #memoryHost(atWork: RunHooks["atWork"]): MemoryGuardHost {
+    return {
+      looked: (state) => {
+        const { core } = this.#machines;
+        core?.memoryIs(state);
+        if (core !== null) atWork?.(core);
+      },
+      report: (level, text) => (level === "enough" ? this.#log.info(text) : this.#log.error(text)),
+      held: () => this.#machines.core?.held ?? [],
+      relieve: () => this.#clients.dropStuck(),
+      compact: () => this.#compaction.start(),
+    };
   }
 
   get address(): ServerAddress {

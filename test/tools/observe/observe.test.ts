@@ -175,7 +175,10 @@ describe("zabra observe", function () {
 
   it("refuses a lone server, a folder in use, a member's folder, and another history", async () => {
     const lone = await startServer();
-    await expectRefusal(observe(lone.connectString), /alone.*zabra backup/).finally(() => lone.stop());
+    const refused = observe(lone.connectString);
+    await refused.ended;
+    await lone.stop();
+    await expectRefusal(refused, /alone.*zabra backup/);
     expect(existsSync(folder)).to.equal(false);
     const running = observe();
     const first = await running.line();
