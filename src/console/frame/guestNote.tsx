@@ -14,8 +14,8 @@ export function GuestNote(): JSX.Element | null {
   return (
     <section class="frame-guest" aria-label="Observer">
       <p class="note">
-        Observing: {proof}. It shows the writes of all clients and takes none. Reads and watches at the members
-        cannot be seen from here.
+        Observing: {proof}. It shows the writes of all clients and takes none. Reads and watches at the
+        members cannot be seen from here.
       </p>
       {voterGroups.length > 0 && (
         <p class="note bad" role="status">
