@@ -4,8 +4,10 @@
 //     [--servers zabra,apache]
 import { setTimeout as delay } from "node:timers/promises";
 import { parseArgs } from "node:util";
-import { LoadClient } from "../src/shell/bench/benchClient.ts";
-import { childrenRequest, createRequest, deleteRequest } from "../src/shell/bench/benchWorks.ts";
+import { OpCode } from "../protocol/opcodes.ts";
+import { GetChildrenRequest } from "../protocol/records/client.ts";
+import { anyBody, LoadClient, LoadRequest } from "../src/shell/bench/benchClient.ts";
+import { createRequest, deleteRequest } from "../src/shell/bench/benchWorks.ts";
 import { Comparison } from "./comparison.ts";
 import { tellConditions } from "./conditions.ts";
 import { cpuSecondsOf, Folder, patient, serverNames, ServerProcess, untilIdle } from "./serverProcess.ts";
@@ -25,7 +27,14 @@ const { values } = parseArgs({
 const names = serverNames(values.servers);
 const changeMs = 20;
 const none = new Uint8Array(0);
-const list = childrenRequest("/services");
+/** With a stat, as Curator asks. Apache keeps the bytes of these answers only. */
+const list = LoadRequest.of(
+  "getChildren2",
+  OpCode.getChildren2,
+  GetChildrenRequest,
+  { path: "/services", watch: false },
+  anyBody,
+);
 const childPath = (index: number): string =>
   `/services/${String(index).padStart(Number(values["name-length"]), "n")}`;
 

@@ -36,7 +36,7 @@ const count = Number(values.clients);
 const steadyCount = 20;
 /** Clients that connect at a time before the storm. */
 const calmCount = 50;
-const stormMsMax = 120_000;
+const stormMsMax = 60_000;
 
 /** The process of the steady clients. Each message asks for the longest wait since the last one. */
 function runSteady(place: StormPlace): void {

@@ -10,7 +10,8 @@ const sessionTimeoutMs = 18_000;
 /** Java's client pauses for up to a second before it connects again. */
 const pauseMsMax = 1000;
 const pingXid = -2;
-const secureContext = createSecureContext();
+/** The group that Java and Go offer first. With P-384, this process would be slower than the servers. */
+const secureContext = createSecureContext({ ecdhCurve: "X25519" });
 
 /** Where clients connect. */
 export interface StormPlace {
