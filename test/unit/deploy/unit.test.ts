@@ -11,7 +11,7 @@ function valueOf(key: string): string | undefined {
 describe("the unit of systemd", () => {
   it("leaves data where zoo.cfg has it: no folder is hidden, replaced or emptied", () => {
     expect([valueOf("PrivateTmp"), valueOf("ProtectHome")]).to.deep.equal(["no", "no"]);
-    expect(valueOf("ProtectSystem")).to.equal("full");
+    expect(valueOf("ProtectSystem")).to.equal("no");
     // It deletes what a user has in /dev/shm.
     expect(valueOf("RemoveIPC")).to.equal(undefined);
   });
