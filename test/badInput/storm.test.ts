@@ -9,7 +9,10 @@ const systemLimit = "/proc/sys/net/core/somaxconn";
 
 describe("a storm of clients", () => {
   it("finds room in the queue of the port while the server accepts nobody", async function () {
-    if (!existsSync(systemLimit) || Number(readFileSync(systemLimit, "utf8")) < count) return this.skip();
+    if (!existsSync(systemLimit) || Number(readFileSync(systemLimit, "utf8")) < count) {
+      process.stdout.write(`skipped: the system does not let ${count} connections wait (${systemLimit})\n`);
+      return this.skip();
+    }
     const program = new LimitedProgram(
       ["--port", "0", "--memory", "-Dzookeeper.admin.enableServer=false"],
       {},
