@@ -1,26 +1,19 @@
 // What people do in the console, in a real Chromium, found by roles and names: npx tsx
 // compat/console/check.ts [word…]
 // The words choose scenarios by their titles. CHROMIUM names another browser than the one on the PATH.
+import { readdirSync } from "node:fs";
 import process from "node:process";
 import type { Browser } from "playwright-core";
 import { findChromium, openChromium } from "./chromium.ts";
-import { ensembleScenarios } from "./ensembleScenarios.ts";
 import { ConsoleServer } from "./consoleServer.ts";
-import { pageScenarios } from "./pageScenarios.ts";
-import { keyboardScenarios } from "./keyboardScenarios.ts";
 import type { Scenario, Stage } from "./scenario.ts";
-import { sessionScenarios } from "./sessionScenarios.ts";
-import { treeScenarios } from "./treeScenarios.ts";
-import { znodeScenarios } from "./znodeScenarios.ts";
 
-const scenarios: readonly Scenario[] = [
-  ...pageScenarios,
-  ...treeScenarios,
-  ...znodeScenarios,
-  ...keyboardScenarios,
-  ...sessionScenarios,
-  ...ensembleScenarios,
-];
+/** Each file `…Scenarios.ts` of this folder exports a list of them. */
+async function findScenarios(): Promise<Scenario[]> {
+  const names = readdirSync(new URL(".", import.meta.url)).filter((name) => name.endsWith("Scenarios.ts"));
+  const files: Record<string, Scenario[]>[] = await Promise.all(names.map((name) => import(`./${name}`)));
+  return files.flatMap((file) => Object.values(file).flat());
+}
 
 /** Plays a scenario in a page of its own. Returns what went wrong, or null. */
 async function play(
@@ -58,7 +51,7 @@ async function main(words: readonly string[]): Promise<void> {
   const zk = await server.connect();
   let passed = 0;
   let failed = 0;
-  for (const scenario of scenarios) {
+  for (const scenario of await findScenarios()) {
     if (!words.every((word) => scenario.title.includes(word))) continue;
     const start = Date.now();
     const fault = await play(scenario, browser, { server, zk });
