@@ -2,13 +2,13 @@ import { ok } from "node:assert/strict";
 import { gzipSync } from "node:zlib";
 import { rowOf, until, visit, type Scenario } from "./scenario.ts";
 
-const bytesMax = 200_000;
+const bytesMax = 120_000;
 const firstPaintMs = 300;
 const levelMs = 200;
 
 export const pageScenarios: readonly Scenario[] = [
   {
-    title: "the whole page has under 200 KB compressed, and asks nobody else",
+    title: "the whole page has under 120 KB compressed, and asks nobody else",
     async run(stage) {
       const { page, server } = stage;
       const sizes: Promise<number>[] = [];

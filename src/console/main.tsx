@@ -3,12 +3,14 @@ import { ConsoleFrame } from "./frame/consoleFrame.tsx";
 import { keepKeyboard } from "./keptKeyboard.ts";
 import { OutageNote } from "./outage/outageNote.tsx";
 import { openFeed } from "./pageFeed.ts";
+import { readPlace } from "./pagePlace.ts";
 import { openSession } from "./pageSession.ts";
 
-const place = document.getElementById("console");
-if (place !== null) {
-  render([<OutageNote key="outage" />, <ConsoleFrame key="frame" />], place);
-  keepKeyboard(place);
+await readPlace();
+const root = document.getElementById("console");
+if (root !== null) {
+  render([<OutageNote key="outage" />, <ConsoleFrame key="frame" />], root);
+  keepKeyboard(root);
 }
 openSession();
 openFeed();

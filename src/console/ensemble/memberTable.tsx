@@ -9,7 +9,7 @@ export function MemberTable({
   readonly server: Pick<ServerEvent, "id" | "members">;
 }): JSX.Element {
   return (
-    <div class="scrolled">
+    <div class="scrolled" role="group" aria-label="Members" tabIndex={0}>
       <table aria-label="Ensemble">
         <thead>
           <tr>

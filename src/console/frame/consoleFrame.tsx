@@ -24,7 +24,7 @@ export function ConsoleFrame(): JSX.Element {
       </header>
       <ConnectionNote />
       <GuestNote />
-      <main class="frame-main" key={view.name}>
+      <main class="frame-main" key={view.name} tabIndex={view.name === "tree" ? undefined : 0}>
         <view.Body />
       </main>
     </>

@@ -1,7 +1,11 @@
 import { createHash } from "node:crypto";
+import type { ServerResponse } from "node:http";
 import { gunzipSync } from "node:zlib";
+import type { PagePlace } from "../../core/stats/placeForm.ts";
 import type { HttpExchange, HttpRoutes } from "../http/httpRoutes.ts";
 import { sendText } from "../http/httpRoutes.ts";
+
+type Exchange = Pick<HttpExchange, "request" | "response">;
 
 interface PageFile {
   readonly compressed: Buffer;
@@ -19,13 +23,43 @@ const types: Readonly<Record<string, string>> = {
 /** What any page may import for itself. Its WebSockets pass the check of their origin. */
 const isForAnyPage = (name: string): boolean => name === "client.js";
 
+/** The names that `sendPageFile` takes. */
+export const pageFileNames: readonly string[] = Object.keys(types);
+
+let loading: Promise<ReadonlyMap<string, PageFile>> | null = null;
+
 /**
  * Answers `/` with the console, and the paths of its files. They are loaded with the first request.
  *
  * @param consoles URLs of the members' consoles, to which the page may open WebSockets.
+ * @param isReadOnly Whether the page's changes are refused, so that it offers none.
  */
-export function addPageRoutes(routes: HttpRoutes, path: string, consoles: readonly string[]): void {
-  const sockets = consoles.map((url) => new URL(url).origin.replace(/^http/, "ws"));
+export function addPageRoutes(
+  routes: HttpRoutes,
+  path: string,
+  consoles: readonly string[],
+  isReadOnly = false,
+): void {
+  for (const name of pageFileNames)
+    routes.on("GET", name === "index.html" ? path : `/${name}`, (exchange) =>
+      sendPageFile(exchange, name, consoles),
+    );
+  routes.on("GET", "/place.json", ({ response }) =>
+    sendPageJson(response, { isReadOnly } satisfies PagePlace),
+  );
+}
+
+/**
+ * Sends a file of the console.
+ *
+ * @param others URLs of other ports, to which the page may open WebSockets.
+ */
+export async function sendPageFile(
+  exchange: Exchange,
+  name: string,
+  others: readonly string[],
+): Promise<void> {
+  const sockets = others.map((url) => new URL(url).origin.replace(/^http/, "ws"));
   const policy = [
     "default-src 'self'",
     ["connect-src 'self'", ...sockets].join(" "),
@@ -35,15 +69,19 @@ export function addPageRoutes(routes: HttpRoutes, path: string, consoles: readon
     "form-action 'none'",
     "frame-ancestors 'none'",
   ].join("; ");
-  let loading: Promise<ReadonlyMap<string, PageFile>> | null = null;
-  for (const name of Object.keys(types))
-    routes.on("GET", name === "index.html" ? path : `/${name}`, async (exchange) => {
-      loading ??= loadFiles();
-      const file = (await loading).get(name);
-      if (file === undefined)
-        return sendText(exchange.response, 404, "the console is not built; run npm run build");
-      send(exchange, name, file, policy);
-    });
+  loading ??= loadFiles();
+  const file = (await loading).get(name);
+  if (file === undefined) sendText(exchange.response, 404, "the console is not built; run npm run build");
+  else send(exchange, name, file, policy);
+}
+
+/** Sends JSON that the console may read, and no page of another origin. */
+export function sendPageJson(response: ServerResponse, value: object): void {
+  response.setHeader("Content-Type", "application/json");
+  response.setHeader("Cache-Control", "no-store");
+  response.setHeader("X-Content-Type-Options", "nosniff");
+  response.setHeader("Cross-Origin-Resource-Policy", "same-origin");
+  response.end(JSON.stringify(value));
 }
 
 async function loadFiles(): Promise<ReadonlyMap<string, PageFile>> {
@@ -60,7 +98,7 @@ async function loadFiles(): Promise<ReadonlyMap<string, PageFile>> {
 }
 
 function send(
-  { request, response }: HttpExchange,
+  { request, response }: Exchange,
   name: string,
   { compressed, etag }: PageFile,
   policy: string,

@@ -1,0 +1,25 @@
+import { signal, type ReadonlySignal } from "@preact/signals";
+import type { PagePlace } from "../core/stats/placeForm.ts";
+
+const retryMs = 1000;
+
+const placeNow = signal<PagePlace>({ isReadOnly: false });
+
+/** Where the page runs. It is known before the page is drawn first. */
+export const place: ReadonlySignal<PagePlace> = placeNow;
+
+/** Reads `place.json` beside the page. Resolves when it has come, and asks again until then. */
+export async function readPlace(): Promise<void> {
+  for (;;) {
+    const found = await readJson<PagePlace>("place.json").catch(() => null);
+    if (found !== null) return void (placeNow.value = found);
+    await new Promise((resolve) => setTimeout(resolve, retryMs));
+  }
+}
+
+/** Reads JSON beside the page. Rejects with the server's sentence if it refuses. */
+export async function readJson<Form>(name: string): Promise<Form> {
+  const response = await fetch(name);
+  if (!response.ok) throw new Error((await response.text()).trim());
+  return response.json();
+}
