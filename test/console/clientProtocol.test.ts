@@ -4,13 +4,14 @@ import { connect } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect } from "chai";
+import { ErrorCode } from "../../protocol/errors.ts";
+import { OpCode } from "../../protocol/opcodes.ts";
 import { startServer } from "../../src/index.ts";
 import { makeCertificate } from "../support/certificates.ts";
 import { createBody, int, RawClient, text } from "../support/rawClient.ts";
 import { AdminTestServer } from "../unit/shell/admin/adminServer.ts";
 import { closeCode, openRawWeb, openWeb } from "./webClient.ts";
 
-const OpCode = { create: 1, getData: 4, whoAmI: 107 };
 const webOn = "zabra.console=true";
 
 /** The lines of `cons`, asked on the client port. */
@@ -54,6 +55,45 @@ describe("ZooKeeper over WebSocket", () => {
     expect(await cons(server.port)).to.match(
       new RegExp(`^ /127\\.0\\.0\\.1:\\d+\\[1\\].*sid=0x${session},`, "m"),
     );
+  });
+
+  it("refuses every write with zabra.console=read, and leaves the client port alone", async () => {
+    server = await AdminTestServer.start(["zabra.console=read", "reconfigEnabled=true"]);
+    const plain = await RawClient.open(server.port);
+    clients.push(plain);
+    await plain.connect();
+    expect((await plain.ask(1, OpCode.create, createBody("/kept", Buffer.from("as is")))).err).to.equal(0);
+    const { client } = await open();
+    expect(await client.connect()).to.equal(true);
+    const create = createBody("/new", Buffer.alloc(0));
+    const remove = Buffer.concat([text("/kept"), int(-1)]);
+    const head = (type: number, done: number): Buffer =>
+      Buffer.concat([int(type), Buffer.from([done]), int(-1)]);
+    const writes: [type: number, ...body: Buffer[]][] = [
+      [OpCode.create, create],
+      [OpCode.create2, create],
+      [OpCode.createContainer, create],
+      [OpCode.createTTL, create, int(0), int(1000)],
+      [OpCode.delete, remove],
+      [OpCode.deleteContainer, text("/kept")],
+      [OpCode.setData, text("/kept"), text("other"), int(-1)],
+      [OpCode.setACL, text("/kept"), int(1), int(1), text("world"), text("anyone"), int(-1)],
+      [OpCode.multi, head(OpCode.delete, 0), remove, head(-1, 1)],
+      [OpCode.reconfig, int(-1), text("1"), int(-1), int(-1), int(-1)],
+      [999],
+    ];
+    const read = (xid: number) => client.ask(xid, OpCode.getData, text("/kept"), Buffer.from([0]));
+    const before = await read(1);
+    for (const [type, ...body] of writes) {
+      const { err, body: rest } = await client.ask(2, type, ...body);
+      expect([type, err, rest.length]).to.deep.equal([type, ErrorCode.NOTREADONLY, 0]);
+    }
+    expect((await client.ask(3, OpCode.sync, text("/"))).err).to.equal(0);
+    expect((await read(4)).body).to.deep.equal(before.body);
+    expect((await client.ask(5, OpCode.exists, text("/new"), Buffer.from([0]))).err).to.equal(
+      ErrorCode.NONODE,
+    );
+    expect((await client.ask(6, OpCode.closeSession)).err).to.equal(0);
   });
 
   it("continues a session that began on the client port", async () => {

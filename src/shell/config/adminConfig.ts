@@ -27,6 +27,8 @@ export interface AdminConfig {
   readonly hostNames: readonly string[];
   /** Whether the port also has the console and the client protocol over WebSocket. */
   readonly console: boolean;
+  /** Whether the server refuses every write that comes over WebSocket (`zabra.console=read`). */
+  readonly consoleOnlyReads: boolean;
   /** URLs of the members' consoles, in the order of their ids. Empty if nobody wrote them down. */
   readonly consoles: readonly string[];
   /** Whether nobody wrote a port down, so that the console may take the next free one. */
@@ -53,7 +55,8 @@ const portMax = 65_535;
  */
 export function buildAdmin(settings: Settings, hasFile: boolean): AdminConfig | null {
   const host = settings.text("admin.serverAddress", loopback);
-  const hasConsole = isConsoleOn(settings, host);
+  const consoleOnlyReads = settings.text("zabra.console")?.toLowerCase() === "read";
+  const hasConsole = consoleOnlyReads || isConsoleOn(settings, host);
   const hasPort = settings.find("admin.serverPort") !== undefined;
   const isAskedFor = hasFile || hasPort || hasConsole;
   const isOn = settings.boolean("admin.enableServer", isAskedFor);
@@ -72,6 +75,7 @@ export function buildAdmin(settings: Settings, hasFile: boolean): AdminConfig | 
     openToAnyone: settings.boolean("admin.openToAnyone"),
     hostNames: hostNames(settings),
     console: hasConsole,
+    consoleOnlyReads,
     consoles: consoleUrls(settings),
     mayMove: hasConsole && !hasPort,
   };

@@ -172,6 +172,7 @@ export function describe(name: string, found: OriginatedValue | undefined): stri
 
 /** Returns the line that somebody probably meant, as the end of a message. Empty if that cannot be told. */
 export function remedyFor(name: string, text: string): string {
+  if (name === "zabra.console") return `; to let it only read, write ${name}=read`;
   const meant = /^(int|long)$/.test(knownKey(name).value) ? meantNumber(name, text) : null;
   return meant === null ? "" : `; write ${name}=${meant}`;
 }

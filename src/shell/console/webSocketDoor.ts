@@ -3,6 +3,7 @@ import type { OperationsSource } from "../http/operationsSource.ts";
 import { plainAddress } from "../net/javaAddressText.ts";
 import type { Gate } from "../admin/commandAccess.ts";
 import { FeedHub, type AskingSocket } from "./feedHub.ts";
+import { ReadingGate } from "./readingGate.ts";
 import { WebSocketStream } from "./webSocketStream.ts";
 
 /** Consoles that one server feeds. */
@@ -42,7 +43,8 @@ export class WebSocketDoor {
   #client(web: WebSocket, { socket, identities }: AskingSocket): void {
     const remoteAddress = plainAddress(socket.remoteAddress);
     if (remoteAddress === null || !this.#source.files.admitsClient(socket)) return web.terminate();
-    const stream = new WebSocketStream(web, socket, this.#frameBytesMax);
+    const gate = this.#source.config.admin?.consoleOnlyReads === true ? new ReadingGate() : null;
+    const stream = new WebSocketStream(web, socket, this.#frameBytesMax, gate);
     const secure = "encrypted" in socket;
     const origin = { remoteAddress, remotePort: socket.remotePort ?? 0, secure, authIds: identities };
     // The stream has no TLS records of its own.

@@ -2,6 +2,7 @@ import type { Socket } from "node:net";
 import { Duplex } from "node:stream";
 import type { WebSocket } from "ws";
 import type { ClientStream } from "../net/acceptedClient.ts";
+import type { ReadingGate } from "./readingGate.ts";
 
 const lengthBytes = 4;
 /** Close codes of RFC 6455. */
@@ -19,17 +20,20 @@ export class WebSocketStream extends Duplex implements ClientStream {
   readonly #web: WebSocket;
   readonly #raw: Socket;
   readonly #frameBytesMax: number;
+  readonly #gate: ReadingGate | null;
   #takenBytes = 0;
 
   /**
    * @param raw The socket below, which may be one with TLS.
    * @param frameBytesMax The limit of `web`, which refuses longer messages.
+   * @param gate Null if the client may write.
    */
-  constructor(web: WebSocket, raw: Socket, frameBytesMax: number) {
+  constructor(web: WebSocket, raw: Socket, frameBytesMax: number, gate: ReadingGate | null) {
     super({ highWaterMark: 64 * 1024 });
     this.#web = web;
     this.#raw = raw;
     this.#frameBytesMax = frameBytesMax;
+    this.#gate = gate;
     web.on("message", (data, isBinary) => this.#take(data, isBinary));
     web.on("error", (error) => this.#failed(error));
     web.on("close", () => this.push(null));
@@ -55,9 +59,10 @@ export class WebSocketStream extends Duplex implements ClientStream {
 
   #take(data: unknown, isBinary: boolean): void {
     if (!isBinary || !Buffer.isBuffer(data)) return this.#web.close(onlyBinary, "send binary messages only");
-    const frame = Buffer.allocUnsafe(lengthBytes + data.length);
-    frame.writeInt32BE(data.length);
-    data.copy(frame, lengthBytes);
+    const request = this.#gate?.toServer(data) ?? data;
+    const frame = Buffer.allocUnsafe(lengthBytes + request.length);
+    frame.writeInt32BE(request.length);
+    request.copy(frame, lengthBytes);
     this.#push(frame);
   }
 
@@ -92,7 +97,8 @@ export class WebSocketStream extends Duplex implements ClientStream {
     for (let at = 0; at < chunk.length;) {
       const start = at + lengthBytes;
       at = start + chunk.readInt32BE(at);
-      this.#web.send(chunk.subarray(start, at), at < chunk.length ? undefined : end);
+      const reply = chunk.subarray(start, at);
+      this.#web.send(this.#gate?.toClient(reply) ?? reply, at < chunk.length ? undefined : end);
     }
     raw.uncork();
     // The system has copied all of it, so the caller may use its buffer again at once.
