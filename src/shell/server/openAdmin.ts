@@ -67,7 +67,7 @@ function makePort(admin: AdminConfig, source: OperationsSource): HttpPort | null
   const gate = new Gate(source, admin.openToAnyone);
   addCommandRoutes(routes, admin, source, gate);
   if (source.guest !== undefined) addMetricsRoute(routes, source, null);
-  if (admin.console) addPageRoutes(routes, consolePath(admin), admin.consoles);
+  if (admin.console) addPageRoutes(routes, consolePath(admin), admin.consoles, admin.consoleOnlyReads);
   const tls = makeTls(admin, log);
   if (tls === undefined) return null;
   const options = {
