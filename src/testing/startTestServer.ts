@@ -9,7 +9,7 @@ import { LatePort } from "./control/latePort.ts";
 import type { EngineOptions, FaultHit, SessionId, SessionInfo } from "./engine/engineTypes.ts";
 import { serversMax } from "./engine/memberConfig.ts";
 import { startEngine } from "./engine/testEngine.ts";
-import { TestServer, type FaultOrder, type TestFault, type TestServerMember } from "./testServer.ts";
+import { TestServer, type CutOptions, type FaultOrder, type TestFault, type TestServerMember } from "./testServer.ts";
 import type { TestEvent } from "./timeline.ts";
 import type { TreeEntry, TreeForm } from "./znodes/treeForm.ts";
 
@@ -84,6 +84,7 @@ export async function startTestServer(options: TestServerOptions = {}): Promise<
 }
 
 export type {
+  CutOptions,
   FaultHit,
   FaultOrder,
   SessionId,

@@ -1,7 +1,9 @@
+import { checkOptions, flag } from "../core/optionKinds.ts";
 import { ZabraError } from "../core/zabraError.ts";
 import type { ActiveFault, FaultHit, SessionId, SessionInfo } from "./engine/engineTypes.ts";
 import type { EngineMember } from "./engine/engineMember.ts";
 import { shown } from "./engine/faultForm.ts";
+import type { Parting } from "./engine/memberNet.ts";
 import type { TestEngine } from "./engine/testEngine.ts";
 import { SuperClient } from "./znodes/superClient.ts";
 import { Timeline, type TestEvent } from "./timeline.ts";
@@ -32,6 +34,15 @@ export interface TestFault {
   lift(): Promise<void>;
 }
 
+/** How servers are cut from each other. */
+export interface CutOptions {
+  /**
+   * Packets vanish and connections stay, as in a real partition. The servers notice it only after `syncLimit`
+   * ticks, two seconds by default, and serve their clients until then. Without it, connections end at once.
+   */
+  readonly silent?: boolean;
+}
+
 /** One server of the ensemble. */
 export interface TestServerMember {
   readonly id: number;
@@ -45,7 +56,10 @@ export interface TestServerMember {
   pause(): Promise<void>;
   resume(): Promise<void>;
   /** Cuts it from the others, not from its clients, until `rejoin`. */
-  isolate(): Promise<void>;
+  isolate(options?: CutOptions): Promise<void>;
+  /** Cuts the one line to the server with the id `other`, until one of the two does `rejoin`. */
+  cut(other: number, options?: CutOptions): Promise<void>;
+  /** Ends its isolation, and mends each of its lines that is cut. */
   rejoin(): Promise<void>;
 }
 
@@ -108,11 +122,15 @@ export class TestServer {
   }
 
   get servers(): readonly TestServerMember[] {
-    return this.#engine.members.map(memberOf);
+    return this.#engine.members.map((member) => this.server(member.id));
   }
 
   /** Returns one of the servers. The first one has the id 1. */
   server(id: number): TestServerMember {
+    return memberOf(this.#member(id), (other) => this.#member(other));
+  }
+
+  #member(id: number): EngineMember {
     const { members } = this.#engine;
     const member = members.find((each) => each.id === Number(id));
     if (member === undefined)
@@ -121,7 +139,7 @@ export class TestServer {
         "",
         { code: "NOT_FOUND" },
       );
-    return memberOf(member);
+    return member;
   }
 
   // ---- sessions and faults -----------------------------------------------------------------------------
@@ -222,7 +240,12 @@ export class TestServer {
   }
 }
 
-function memberOf(member: EngineMember): TestServerMember {
+function partingOf(act: string, options: CutOptions | undefined): Parting {
+  checkOptions(act, options, { silent: flag });
+  return options?.silent === true ? "silent" : "closed";
+}
+
+function memberOf(member: EngineMember, find: (id: number) => EngineMember): TestServerMember {
   return {
     id: member.id,
     connectString: member.connectString,
@@ -236,7 +259,15 @@ function memberOf(member: EngineMember): TestServerMember {
     start: () => member.start(),
     pause: async () => member.pause(),
     resume: async () => member.resume(),
-    isolate: async () => member.isolate(),
+    isolate: async (options) => member.isolate(partingOf("isolate", options)),
+    cut: async (other, options) => {
+      const { id } = find(other);
+      if (id === member.id)
+        throw new ZabraError(`server ${id} has no line to itself`, "write the id of another one", {
+          code: "BAD_REQUEST",
+        });
+      member.cut(id, partingOf("cut", options));
+    },
     rejoin: async () => member.rejoin(),
   };
 }

@@ -1,4 +1,4 @@
-import type { FaultOrder, TestServer } from "../testServer.ts";
+import type { CutOptions, FaultOrder, TestServer, TestServerMember } from "../testServer.ts";
 import { ZabraError } from "../../core/zabraError.ts";
 import type { TreeForm } from "../znodes/treeForm.ts";
 
@@ -6,8 +6,7 @@ import type { TreeForm } from "../znodes/treeForm.ts";
 interface Asked {
   /** What stands for `<id>` in the path, or "". */
   readonly id: string;
-  /** The value of the call's parameter. */
-  readonly value: string | null;
+  readonly query: URLSearchParams;
   readonly body: unknown;
 }
 
@@ -18,15 +17,15 @@ export interface ControlCall {
   readonly path: string;
   /** As somebody would write it. */
   readonly example: string;
-  /** Name of its parameter. */
-  readonly query?: string;
+  /** Names of its parameters. */
+  readonly parameters: readonly string[];
   /** An example of its body. Without one it takes none. */
   readonly body?: string;
   /** What it answers; `{}` for undefined. */
   run(server: TestServer, asked: Asked): unknown;
 }
 
-const memberActs = ["stop", "start", "pause", "resume", "isolate", "rejoin"] as const;
+const memberActs = ["stop", "start", "pause", "resume", "rejoin"] as const;
 
 const calls: readonly ControlCall[] = [
   call("GET /sessions", (server) => server.sessions()),
@@ -43,7 +42,7 @@ const calls: readonly ControlCall[] = [
   ),
   call("DELETE /faults", (server) => server.liftFault()),
   call("DELETE /faults/<id>", (server, { id }) => server.liftFault(id)),
-  call("GET /tree?path=/", (server, { value }) => server.tree(value ?? "/")),
+  call("GET /tree?path=/", (server, { query }) => server.tree(query.get("path") ?? "/")),
   {
     ...call("PUT /tree", (server, { body }) => server.load(body as TreeForm)),
     body: '{"/a":"text","/a/b":{"base64":"AAE="}}',
@@ -51,8 +50,8 @@ const calls: readonly ControlCall[] = [
   call("POST /reset", (server) => server.reset()),
   call("POST /checkpoint", async (server) => ({ id: await server.checkpoint() })),
   call("POST /rollback/<id>", (server, { id }) => server.rollback(id)),
-  call("POST /clock/advance?ms=30000", (server, { value }) => server.advance(wholeNumber(value, "ms"))),
-  call("GET /events?since=0", (server, { value }) => server.events(wholeNumber(value ?? "0", "since"))),
+  call("POST /clock/advance?ms=30000", (server, { query }) => server.advance(wholeNumber(query.get("ms"), "ms"))),
+  call("GET /events?since=0", (server, { query }) => server.events(wholeNumber(query.get("since") ?? "0", "since"))),
   call("GET /servers", (server) =>
     server.servers.map(({ id, connectString, isServing, isLeader }) => ({
       id,
@@ -61,17 +60,30 @@ const calls: readonly ControlCall[] = [
       leader: isLeader,
     })),
   ),
-  ...memberActs.map((act) =>
-    call(`POST /servers/<id>/${act}`, (server, { id }) =>
-      server.server(wholeNumber(id, "the server's id"))[act](),
-    ),
+  ...memberActs.map((act) => call(`POST /servers/<id>/${act}`, (server, { id }) => memberIn(server, id)[act]())),
+  call("POST /servers/<id>/isolate?silent=true", (server, { id, query }) =>
+    memberIn(server, id).isolate(cutOptions(query)),
+  ),
+  call("POST /servers/<id>/cut?from=2&silent=true", (server, { id, query }) =>
+    memberIn(server, id).cut(wholeNumber(query.get("from"), "from"), cutOptions(query)),
   ),
 ];
 
+function memberIn(server: TestServer, id: string): TestServerMember {
+  return server.server(wholeNumber(id, "the server's id"));
+}
+
+function cutOptions(query: URLSearchParams): CutOptions {
+  const silent = query.get("silent") ?? "false";
+  if (silent === "true" || silent === "false") return { silent: silent === "true" };
+  throw new ZabraError(`silent is ${JSON.stringify(silent)}`, "write true or false", { code: "BAD_REQUEST" });
+}
+
 /** @param example Method, path and parameter, such as `GET /tree?path=/`. */
 function call(example: string, run: ControlCall["run"]): ControlCall {
-  const [, method, path, query] = /^(\w+) ([^?]+)(?:\?(\w+)=)?/.exec(example) ?? [];
-  return { method, path, example: example.slice(method.length + 1), run, ...(query && { query }) };
+  const [method, path, query] = example.split(/[ ?]/);
+  const parameters = [...new URLSearchParams(query).keys()];
+  return { method, path, example: example.slice(method.length + 1), parameters, run };
 }
 
 function wholeNumber(text: string | null, name: string): number {

@@ -29,12 +29,12 @@ async function answer(
     throw new ZabraError(`${JSON.stringify(url)} is no path`, "write one such as /sessions");
   const { pathname, searchParams } = new URL(url, "http://control");
   const { call, params } = findCall(method, pathname);
-  const unknown = [...searchParams.keys()].find((name) => name !== call.query);
+  const unknown = [...searchParams.keys()].find((name) => !call.parameters.includes(name));
   if (unknown !== undefined)
     throw new ZabraError(`there is no parameter ${unknown}`, `write ${call.method} ${call.example}`);
   const body = parse(await read(request), call.body, `${call.method} ${call.example}`);
   try {
-    return await call.run(server, { id: params, value: searchParams.get(call.query ?? ""), body });
+    return await call.run(server, { id: params, query: searchParams, body });
   } catch (error) {
     // What the engine refuses about an id is mostly that there is no such thing.
     if (error instanceof ZabraError && error.code === "REFUSED" && params !== "")

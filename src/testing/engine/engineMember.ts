@@ -14,7 +14,7 @@ import type { DiskFaults } from "./diskFaults.ts";
 import type { EngineOptions } from "./engineTypes.ts";
 import { MemberClock, type SessionClock } from "./stillClocks.ts";
 import { memberConfig } from "./memberConfig.ts";
-import type { MemberNet } from "./memberNet.ts";
+import type { MemberNet, Parting } from "./memberNet.ts";
 import { joinedSockets } from "./memberSocket.ts";
 import { MemoryDisk } from "./memoryDisk.ts";
 import type { Wires } from "./wires.ts";
@@ -69,9 +69,10 @@ export class EngineMember {
     return this.isServing ? (this.#inside?.context.machines.core ?? null) : null;
   }
 
-  /** Whether the others can reach it: it runs, and neither stands still nor is cut off. */
+  /** Whether all others can reach it: it runs, and neither stands still nor is cut off. */
   get isInTouch(): boolean {
-    return this.#server !== null && !this.#isPaused && !this.#isIsolated;
+    const isCutOff = this.#isIsolated || this.#parts.net?.hasCutLine(this.id) === true;
+    return this.#server !== null && !this.#isPaused && !isCutOff;
   }
 
   /** Whether it answers clients. */
@@ -241,9 +242,14 @@ export class EngineMember {
   }
 
   /** Cuts it from the others, not from its clients, until `rejoin`. */
-  isolate(): void {
+  isolate(parting: Parting = "closed"): void {
     this.#isIsolated = true;
-    this.#parts.net?.isolate(this.id);
+    this.#parts.net?.isolate(this.id, parting);
+  }
+
+  /** Cuts it from one other member, until one of the two does `rejoin`. */
+  cut(other: number, parting: Parting): void {
+    this.#parts.net?.cut(this.id, other, parting);
   }
 
   rejoin(): void {

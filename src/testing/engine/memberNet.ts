@@ -80,37 +80,47 @@ class MemberTransport extends PeerTransport {
   }
 }
 
+/**
+ * How members are parted. `closed` ends their connections. `silent` keeps them open and lets nothing through;
+ * as with TCP, what was sent meanwhile arrives afterwards, if both ends have waited.
+ */
+export type Parting = "closed" | "silent";
+
+/** A line between two members that is cut. */
+interface CutLine {
+  readonly members: readonly number[];
+  readonly parting: Parting;
+}
+
 /** The network between the members of an engine, in memory. Its connections can be cut and held up. */
 export class MemberNet {
   /** Open ports by host:port. */
   readonly ports = new Map<string, MemberPort>();
   /** Connects for which somebody waits. Each one removes itself. */
   readonly dials = new Set<() => void>();
-  readonly #sockets = new Set<MemberSocket>();
-  readonly #isolated = new Set<number>();
+  /** Both ends of each connection, until both are closed: the news of one's end may be held up. */
+  readonly #connections = new Set<readonly MemberSocket[]>();
+  readonly #isolated = new Map<number, Parting>();
+  readonly #cutLines = new Map<string, CutLine>();
   readonly #frozen = new Set<number>();
 
   transportOf(member: number): PeerTransport {
     return new MemberTransport(this, member);
   }
 
-  /** Returns the caller's end of a connection. Null if nobody listens there, or if one of both is cut off. */
+  /** Returns the caller's end of a connection. Null if nobody listens there, or if the two are parted. */
   connect(from: number, place: string): Socket | null {
     const port = this.ports.get(place);
-    if (port === undefined || this.#isolated.has(from) || this.#isolated.has(port.member)) return null;
-    const [caller, called] = joinedSockets(from, port.member);
-    for (const socket of [caller, called]) {
-      this.#sockets.add(socket);
-      socket.once("close", () => this.#sockets.delete(socket));
-      if (this.#frozen.has(from) || this.#frozen.has(port.member)) socket.line.freeze();
-    }
-    port.onSocket(called);
-    return caller;
-  }
-
-  isolate(member: number): void {
-    this.#isolated.add(member);
-    for (const socket of Array.from(this.#sockets)) if (socket.member === member) socket.destroy();
+    if (port === undefined || this.#partings(from, port.member).length > 0) return null;
+    const ends = joinedSockets(from, port.member);
+    this.#connections.add(ends);
+    for (const socket of ends)
+      socket.once("close", () => {
+        if (ends.every(({ destroyed }) => destroyed)) this.#connections.delete(ends);
+      });
+    this.#settle(ends);
+    port.onSocket(ends[1]);
+    return ends[0];
   }
 
   /** Tries all connects again, in the next turn. */
@@ -120,23 +130,67 @@ export class MemberNet {
     });
   }
 
+  isolate(member: number, parting: Parting): void {
+    this.#isolated.set(member, parting);
+    this.#settleAll();
+  }
+
+  /** Cuts the one line between two members. */
+  cut(one: number, other: number, parting: Parting): void {
+    this.#cutLines.set(lineName(one, other), { members: [one, other], parting });
+    this.#settleAll();
+  }
+
+  hasCutLine(member: number): boolean {
+    return [...this.#cutLines.values()].some(({ members }) => members.includes(member));
+  }
+
+  /** Ends the isolation of a member, and mends each of its lines that is cut. */
   rejoin(member: number): void {
     this.#isolated.delete(member);
+    for (const [name, { members }] of this.#cutLines)
+      if (members.includes(member)) this.#cutLines.delete(name);
+    this.#settleAll();
     this.dialSoon();
   }
 
   /** Holds up everything to and from a member, until `thaw`. */
   freeze(member: number): void {
     this.#frozen.add(member);
-    for (const socket of this.#sockets) if (socket.touches(member)) socket.line.freeze();
+    this.#settleAll();
   }
 
   thaw(member: number): void {
     this.#frozen.delete(member);
-    for (const socket of Array.from(this.#sockets))
-      if (socket.touches(member) && !this.#frozen.has(socket.member) && !this.#frozen.has(socket.otherMember))
-        socket.line.thaw();
+    this.#settleAll();
   }
+
+  #partings(one: number, other: number): Parting[] {
+    const line = this.#cutLines.get(lineName(one, other));
+    return [this.#isolated.get(one), this.#isolated.get(other), line?.parting].flatMap((each) => each ?? []);
+  }
+
+  #settleAll(): void {
+    for (const ends of Array.from(this.#connections)) this.#settle(ends);
+  }
+
+  /** Closes a connection, holds it up or lets it go on, by the state of its two members. */
+  #settle(ends: readonly MemberSocket[]): void {
+    const [one, other] = ends.map(({ member }) => member);
+    const partings = this.#partings(one, other);
+    const isClosed = partings.includes("closed");
+    const isHeld = (partings.length > 0 && !isClosed) || this.#frozen.has(one) || this.#frozen.has(other);
+    // A member that stands still learns of the end when it goes on.
+    for (const end of ends) if (isClosed && !this.#frozen.has(end.member)) end.destroy();
+    for (const { line } of ends) {
+      if (isHeld) line.freeze();
+      else line.thaw();
+    }
+  }
+}
+
+function lineName(one: number, other: number): string {
+  return `${Math.min(one, other)}-${Math.max(one, other)}`;
 }
 
 /**

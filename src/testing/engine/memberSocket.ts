@@ -9,7 +9,6 @@ import { HeldLine } from "./heldLine.ts";
  */
 export class MemberSocket extends Socket {
   readonly member: number;
-  otherMember = 0;
   /** What this end has written and the other one has not read. */
   readonly line = new HeldLine();
   #other: MemberSocket | null = null;
@@ -24,11 +23,6 @@ export class MemberSocket extends Socket {
 
   join(other: MemberSocket): void {
     this.#other = other;
-    this.otherMember = other.member;
-  }
-
-  touches(member: number): boolean {
-    return this.member === member || this.otherMember === member;
   }
 
   override _read(): void {
