@@ -16,6 +16,7 @@ import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 import { makeCertificate } from "../../test/support/certificates.ts";
 import { check, end, fail } from "../ensemble/checks.ts";
+import { follow, sectionsOf } from "../testing/examples.ts";
 
 const root = fileURLToPath(new URL("../..", import.meta.url));
 const folder = mkdtempSync(join(tmpdir(), "zabra-package-"));
@@ -94,6 +95,13 @@ async function startByKerberos(): Promise<string> {
   return (await execute(process.execPath, ["-e", code], { cwd: project })).stdout;
 }
 
+/** Does what the manual says of spaces with a test runner, in a folder of the project. */
+async function followRecipe(runner: string): Promise<void> {
+  const cwd = mkdtempSync(join(project, "spaces-"));
+  const env = { ...process.env, CI: "true", NO_COLOR: "1" };
+  await follow(sectionsOf("docs/testing/spaces.md").get(runner), { cwd, env });
+}
+
 const typeChecks = [
   ["node16", "node16", ["module.mts", "commonjs.cts", "use.ts"]],
   ["nodenext", "nodenext", ["module.mts", "commonjs.cts", "use.ts"]],
@@ -111,6 +119,8 @@ const runs: readonly (readonly [name: string, run: () => Promise<void>])[] = [
   ["mocha, ES modules", () => run("mocha", "mocha/package.mjs")],
   ["mocha, timers faked first", () => run("mocha", "mocha/loadedLate.cjs")],
   ["node:test", () => run("node", "--test", "node/package.test.mjs")],
+  ["node:test, stop() forgotten", () => run("node", "--test", "node/forgotten.test.mjs")],
+  ...["vitest", "Jest"].map((runner) => [`${runner} with spaces`, () => followRecipe(runner)] as const),
   ["types, page without those of Node", () => run("tsc", "-p", "types/page")],
   ...typeChecks.map(([module, moduleResolution, files]) => {
     const options = ["--noEmit", "--strict", "--target", "es2022", "--types", "node"];
@@ -143,6 +153,10 @@ await check("Kerberos finds koffi, which npm has installed with the package", as
   const reason = await startByKerberos();
   // Without the system's library, only koffi can say so.
   if (!/file '\/no\/keytab' not found|libgssapi_krb5; install it/.test(reason)) throw new Error(reason);
+});
+await check("a test costs little on a test server, and a space leaves nothing", async () => {
+  const { stdout } = await execute(process.execPath, ["--expose-gc", "cost.cjs"], { cwd: project });
+  process.stdout.write(stdout);
 });
 const waiting = [...runs];
 await Promise.all(

@@ -19,16 +19,16 @@ interface Run {
 const runs: readonly Run[] = [
   {
     title: "kazoo 2.6.1 takes a session for expired that only lost its connection",
-    command: ["python/run", "--kazoo", "2.6.1", "compat/testing/python/session_374.py"],
+    command: ["python/run", "--kazoo", "2.6.1", "docs/testing/bugs/session_374.py"],
     says: /^E .*SessionExpiredError/m,
   },
   {
     title: "kazoo 2.11.0 waits for the connection",
-    command: ["python/run", "compat/testing/python/session_374.py"],
+    command: ["python/run", "docs/testing/bugs/session_374.py"],
   },
   {
     title: "kazoo 2.11.0 forgets plain watches with their connection",
-    command: ["python/run", "compat/testing/python/watch_151.py"],
+    command: ["python/run", "docs/testing/bugs/watch_151.py"],
     says: /AssertionError: only the recipe hears of the change/,
   },
   {
@@ -44,12 +44,12 @@ const runs: readonly Run[] = [
   },
   {
     title: "Curator 1.1.9 leaves a lock behind that nobody has",
-    command: ["java/run", "--curator", "com.netflix.curator:1.1.9", "LockTest"],
+    command: ["java/run", "--curator", "com.netflix.curator:1.1.9", "FailedLockTest"],
     says: /AssertionFailedError: nobody has the lock, and nobody can get it/,
   },
   {
     title: "Curator 1.1.12 takes it at the second attempt",
-    command: ["java/run", "--curator", "com.netflix.curator:1.1.12", "LockTest"],
+    command: ["java/run", "--curator", "com.netflix.curator:1.1.12", "FailedLockTest"],
   },
   {
     title: "Curator 5.5.0 has two leaders after a session has ended",
@@ -59,7 +59,7 @@ const runs: readonly Run[] = [
   { title: "Curator 5.9.0 has one leader", command: ["java/run", "LeaderTest"] },
   {
     title: "node-zookeeper-client 1.1.3 notices that it is cut off, and no silence",
-    command: ["node/run", "silence13.ts"],
+    command: ["node/run", "silence13.mjs"],
     says: /^ok 1 [^]*^not ok 2 [^]*its session has expired, and it believes that it is connected/m,
   },
 ];

@@ -1,19 +1,19 @@
 /**
- * Follows docs/testing.md as a reader does: npx tsx compat/testing/page.ts [section…]
+ * Follows docs/testing.md and the pages below it as a reader does: npx tsx compat/testing/page.ts [section…]
  *
- * Each section has a folder of its own. Commands are typed as they stand, and programs are saved under the name in the sentence
+ * Each section of the first page has a folder, in which the other pages go on. Commands are typed as they stand, and programs are saved under the name in the sentence
  * before them.
  */
 import { spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
 import { copyFileSync, mkdirSync, mkdtempSync, readFileSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { dirname, join } from "node:path";
+import { join } from "node:path";
 import { check, end } from "../ensemble/checks.ts";
 import { root } from "../manual/commands.ts";
 import { typeIn } from "../manual/shell.ts";
+import { follow, sectionsOf } from "./examples.ts";
 
-const page = readFileSync(join(root, "docs/testing.md"), "utf8");
 const folder = mkdtempSync(join(tmpdir(), "zabra-testing-"));
 const archive = "zabra-0.1.0.tgz";
 const python = spawnSync(join(root, "compat/python/environment"), { encoding: "utf8" }).stdout.trim();
@@ -41,30 +41,23 @@ function place(section: string): string {
   return path;
 }
 
-/** Does what a section says, one block after the other. Returns its commands. */
-async function follow(text: string, cwd: string, typed: readonly string[]): Promise<string[]> {
-  const commands: string[] = [];
-  for (const { 1: language, 2: block, index } of text.matchAll(/^```(\w+)\n([^]*?)^```$/gm)) {
-    if (language === "sh") {
-      await typeIn([...typed, block].join("\n"), { cwd, env, timeout: 300_000 });
-      commands.push(block);
-      continue;
-    }
-    const [, name] = /Save this as `([^`]+)`:\s*$/.exec(text.slice(0, index)) ?? [];
-    if (name === undefined) throw new Error(`no sentence says where to save the ${language} program`);
-    mkdirSync(dirname(join(cwd, name)), { recursive: true });
-    writeFileSync(join(cwd, name), block);
-  }
-  return commands;
-}
+const spaces = sectionsOf("docs/testing/spaces.md");
+/** What goes on in the project of a section. */
+const sequels: Readonly<Record<string, readonly (string | undefined)[]>> = {
+  Python: [sectionsOf("docs/testing/client-bugs.md").get("Python"), spaces.get("pytest")],
+  Java: [spaces.get("JUnit 5")],
+  Go: [spaces.get("Go")],
+};
+/** A plugin of pytest must not get into the environment that other checks use, too. */
+const withOwnPackages = { ...env, PIP_TARGET: join(folder, "pip"), PYTHONPATH: join(folder, "pip") };
 
 const words = process.argv.slice(2);
 const packing = ["pack", "--ignore-scripts", "--silent", "--pack-destination", folder];
 if (spawnSync("npm", packing, { cwd: root }).status !== 0) throw new Error("npm cannot pack the package");
-const [start, ...sections] = page.split(/^## /m);
+const sections = sectionsOf("docs/testing.md");
 const known: string[] = [];
 await check("the package", async () => {
-  const commands = await follow(start, place("start"), []);
+  const commands = await follow(sections.get(""), { cwd: place("start"), env });
   // The shell that installs is not the one that tests, but the reader's is.
   known.push(
     ...commands
@@ -73,10 +66,14 @@ await check("the package", async () => {
       .filter((line) => /^\w+=/.test(line)),
   );
 });
-for (const text of sections) {
-  const [title] = text.split("\n");
-  if (!text.includes("```") || (words.length > 0 && !words.includes(title))) continue;
-  await check(title, async () => void (await follow(text, place(title), known)));
+for (const [title, text] of sections) {
+  if (title === "" || !text.includes("```") || (words.length > 0 && !words.includes(title))) continue;
+  const cwd = place(title);
+  await check(title, async () => void (await follow(text, { cwd, env }, known)));
+  for (const sequel of sequels[title] ?? [])
+    await check(`${title}, on the pages below`, async () => {
+      await follow(sequel, { cwd, env: withOwnPackages }, known);
+    });
 }
 await check("curl", async () => {
   const server = spawn(join(folder, "global", "bin", "zabra"), ["dev"], {

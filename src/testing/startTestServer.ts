@@ -1,15 +1,19 @@
 import "../shell/launch/refuseOldNode.ts";
 import "../core/disposeSymbol.ts";
 import type { Server as HttpServer } from "node:http";
-import { anything, flag, text, type OptionKinds } from "../core/optionKinds.ts";
+import { anything, checkOptions, flag, text, type OptionKinds } from "../core/optionKinds.ts";
 import { errorText } from "../core/thrown.ts";
 import { host, keys, port, startOptions, wholeNumber } from "../shell/server/startOptions.ts";
 import { checkAddress } from "./control/controlGate.ts";
 import { LatePort } from "./control/latePort.ts";
+import type { RemoteFault, RemoteServer, RemoteSpace } from "./control/remoteServer.ts";
 import type { EngineOptions, FaultHit, SessionId, SessionInfo } from "./engine/engineTypes.ts";
+import { withLoosePorts } from "./engine/loosePorts.ts";
 import { serversMax } from "./engine/memberConfig.ts";
 import { startEngine } from "./engine/testEngine.ts";
-import { TestServer, type CutOptions, type FaultOrder, type TestFault, type TestServerMember } from "./testServer.ts";
+import type { FaultOrder, TestFault } from "./testActs.ts";
+import { TestServer, type CutOptions, type TestServerMember } from "./testServer.ts";
+import type { TestSpace } from "./testSpace.ts";
 import type { TestEvent } from "./timeline.ts";
 import type { TreeEntry, TreeForm } from "./znodes/treeForm.ts";
 
@@ -70,11 +74,11 @@ export async function startTestServer(options: TestServerOptions = {}): Promise<
   const server = new TestServer(engine, control, hasConsole ? consolePort : null, requestBytesMax);
   try {
     await Promise.all([
-      control.open().catch((error: unknown) => {
+      withLoosePorts(() => control.open()).catch((error: unknown) => {
         const reason = `the control cannot listen on port ${controlPort}: ${errorText(error)}`;
         throw new Error(`${reason}; stop what uses it, or choose another port`, { cause: error });
       }),
-      hasConsole ? consolePort.open() : null,
+      hasConsole ? withLoosePorts(() => consolePort.open()) : null,
     ]);
   } catch (error) {
     await server.stop();
@@ -83,16 +87,36 @@ export async function startTestServer(options: TestServerOptions = {}): Promise<
   return server;
 }
 
+/**
+ * Reaches a test server that runs in another process, such as that of a test runner's global setup. Rejects
+ * if none answers there. The handle keeps nothing open.
+ *
+ * @param control The `control` of that server, such as http://127.0.0.1:40002. A variable of the environment
+ * may stand here as it is: without a value the call is refused.
+ */
+export async function testServerAt(
+  control: string | undefined,
+  options?: { readonly token?: string },
+): Promise<RemoteServer> {
+  checkOptions("testServerAt", options, { token: optionKinds.token });
+  const { reachServer } = await import("./control/remoteServer.ts");
+  return reachServer(control, options?.token);
+}
+
 export type {
   CutOptions,
   FaultHit,
   FaultOrder,
+  RemoteFault,
+  RemoteServer,
+  RemoteSpace,
   SessionId,
   SessionInfo,
   TestEvent,
   TestFault,
   TestServer,
   TestServerMember,
+  TestSpace,
   TreeEntry,
   TreeForm,
 };

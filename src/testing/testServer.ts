@@ -1,38 +1,15 @@
 import { checkOptions, flag } from "../core/optionKinds.ts";
 import { ZabraError } from "../core/zabraError.ts";
-import type { ActiveFault, FaultHit, SessionId, SessionInfo } from "./engine/engineTypes.ts";
 import type { EngineMember } from "./engine/engineMember.ts";
-import { shown } from "./engine/faultForm.ts";
 import type { Parting } from "./engine/memberNet.ts";
 import type { TestEngine } from "./engine/testEngine.ts";
+import type { SpaceList, SharedParts } from "./spaceList.ts";
+import { TestActs } from "./testActs.ts";
+import type { TestSpace } from "./testSpace.ts";
+import { Timeline } from "./timeline.ts";
 import { SuperClient } from "./znodes/superClient.ts";
-import { Timeline, type TestEvent } from "./timeline.ts";
 import { TestTree } from "./znodes/testTree.ts";
 import { TreeCounters } from "./znodes/treeCounters.ts";
-import type { TreeEntry, TreeForm } from "./znodes/treeForm.ts";
-
-/** A fault of requests, connections or disks. */
-export interface FaultOrder {
-  readonly do: string;
-  readonly on?: {
-    readonly op?: string;
-    readonly path?: string;
-    readonly session?: SessionId;
-    readonly server?: number;
-  };
-  readonly ms?: number;
-  readonly code?: string | number;
-  readonly times?: number;
-  readonly share?: number;
-}
-
-/** A fault that was added. */
-export interface TestFault {
-  readonly id: string;
-  /** The requests that it has struck so far. */
-  readonly hits: readonly FaultHit[];
-  lift(): Promise<void>;
-}
 
 /** How servers are cut from each other. */
 export interface CutOptions {
@@ -70,15 +47,16 @@ interface Control {
 }
 
 /** A running test server. The control over HTTP has the same acts under the same names. */
-export class TestServer {
+export class TestServer extends TestActs {
   /** For clients: host:port of each server. */
   readonly connectString: string;
   readonly #engine: TestEngine;
   readonly #control: Control;
   readonly #console: Control | null;
-  readonly #client: SuperClient;
+  readonly #shared: Omit<SharedParts, "control">;
   readonly #tree: TestTree;
-  readonly #timeline = new Timeline();
+  /** Null before the first space. */
+  #spaces: SpaceList | null = null;
   #stopped: Promise<void> | null = null;
 
   /**
@@ -87,22 +65,29 @@ export class TestServer {
    * @param requestBytesMax The servers' jute.maxbuffer.
    */
   constructor(engine: TestEngine, control: Control, console: Control | null, requestBytesMax: number) {
+    const client = new SuperClient(engine.members);
+    const counters = new TreeCounters();
+    const timeline = new Timeline();
+    const testTree = new TestTree(client, counters, requestBytesMax);
+    super(() => ({ engine, space: null, faults: engine.faults, tree: testTree, timeline }));
     this.#console = console;
     this.#engine = engine;
     this.#control = control;
     this.connectString = engine.connectString;
-    this.#client = new SuperClient(engine.members);
-    const counters = new TreeCounters();
-    this.#tree = new TestTree(this.#client, counters, requestBytesMax);
+    this.#shared = { engine, client, requestBytesMax };
+    this.#tree = testTree;
     // The first leader was elected before anybody could listen.
     for (const { id, isLeader } of engine.members)
       if (isLeader && engine.members.length > 1)
-        this.#timeline.add({ what: "leader", server: id, atMs: engine.atMs });
-    engine.listen((event) => this.#timeline.add(event));
+        timeline.add({ what: "leader", server: id, atMs: engine.atMs });
+    engine.listen((event) => timeline.add(event));
     const nowMs = (): number => engine.atMs;
     for (const member of engine.members)
       member.eachRole(({ tree }) =>
-        this.#timeline.watch(tree, nowMs, (path) => counters.changed(tree, path)),
+        timeline.watch(tree, nowMs, (change) => {
+          counters.changed(tree, change.path);
+          this.#spaces?.changed(tree, change);
+        }),
       );
   }
 
@@ -142,86 +127,41 @@ export class TestServer {
     return member;
   }
 
-  // ---- sessions and faults -----------------------------------------------------------------------------
-
-  async sessions(): Promise<readonly SessionInfo[]> {
-    return this.#engine.sessions();
-  }
-
-  /** Ends a session now, as after its timeout. `all` ends each. */
-  expire(id: SessionId): Promise<void> {
-    return this.#engine.expire(id);
-  }
-
-  /** Cuts the connection of a session, which lives on. `all` cuts each. */
-  disconnect(id: SessionId): Promise<void> {
-    return this.#engine.disconnect(id);
-  }
-
-  /** Adds a fault. Rejects with an Error that says what to write instead. */
-  async fault(order: FaultOrder): Promise<TestFault> {
-    return this.#engine.faults.add(order);
-  }
-
-  /** The faults that were not lifted, used-up ones too. */
-  async faults(): Promise<readonly ActiveFault[]> {
-    return this.#engine.faults.list();
-  }
-
-  /** Lifts one fault, or all. */
-  liftFault(id?: string): Promise<void> {
-    const { faults } = this.#engine;
-    return id === undefined ? faults.liftAll() : faults.lift(String(id));
-  }
-
   /** Lets `ms` pass on the virtual clock. Resolves when all that was due has happened. */
   advance(ms: number): Promise<void> {
     return this.#engine.advance(ms);
   }
 
-  // ---- znodes ------------------------------------------------------------------------------------------
-
-  /** Reads data and owners of all znodes below a path, but for /zookeeper. `checkpoint` keeps the rest. */
-  tree(path = "/"): Promise<Record<string, TreeEntry>> {
-    return this.#tree.read(path);
-  }
-
-  /** Creates znodes with an open ACL, or sets them, and creates the parents that are missing. */
-  load(tree: TreeForm): Promise<void> {
-    return this.#tree.load(tree);
-  }
-
   /**
    * Makes room for the next test: lifts all faults, brings all servers back, and deletes all znodes and
-   * quotas. Clients stay connected.
+   * quotas. Clients stay connected. The spaces stay, too, without their znodes and faults.
    */
   async reset(): Promise<void> {
     await this.#engine.faults.liftAll();
     await this.#engine.healAll();
     await this.#tree.reset();
+    await Promise.all(this.spaces.map((space) => space.reset()));
   }
 
-  /** Keeps the present znodes. Resolves with the id that `rollback` takes. */
-  checkpoint(): Promise<string> {
-    return this.#tree.checkpoint();
+  /** Brings the znodes of a checkpoint back, those of the spaces too. Later spaces keep their roots. */
+  override async rollback(id: string): Promise<void> {
+    await super.rollback(id);
+    await Promise.all(this.spaces.map((space) => space.keepRoot()));
   }
 
   /**
-   * Brings names, data and ACLs back by ordinary transactions. Clients stay connected, and hear of what
-   * differed. Ephemeral znodes of ended sessions stay away.
+   * Makes a space: a root of its own for tests that run beside others on this server. Its acts concern its own
+   * clients and znodes alone. Rejects if there are 1000 spaces that nobody has removed.
    */
-  rollback(id: string): Promise<void> {
-    return this.#tree.rollback(String(id));
+  async space(): Promise<TestSpace> {
+    const { SpaceList } = await import("./spaceList.ts");
+    this.#spaces ??= new SpaceList({ ...this.#shared, control: this.control });
+    return this.#spaces.add();
   }
 
-  // ---- timeline ----------------------------------------------------------------------------------------
-
-  /** Returns what has happened, in its order, from the event after number `since`. */
-  async events(since = 0): Promise<TestEvent[]> {
-    const number = Number(since);
-    if (!Number.isInteger(number) || number < 0)
-      throw new ZabraError(`since is ${shown(since)}`, "write the number of an event, or 0 for all");
-    return this.#timeline.since(number);
+  /** The spaces that are not removed. */
+  get spaces(): readonly TestSpace[] {
+    return this.#spaces?.all ?? [];
   }
 
   /** Stops the servers and forgets their data. */
@@ -230,7 +170,8 @@ export class TestServer {
   }
 
   async #stop(): Promise<void> {
-    this.#client.close();
+    this.#shared.client.close();
+    await this.#spaces?.close();
     await Promise.all([this.#control.close(), this.#console?.close(), this.#engine.stop()]);
   }
 
@@ -240,7 +181,8 @@ export class TestServer {
   }
 }
 
-function partingOf(act: string, options: CutOptions | undefined): Parting {
+/** @internal Throws a TypeError for other options. */
+export function partingOf(act: string, options: CutOptions | undefined): Parting {
   checkOptions(act, options, { silent: flag });
   return options?.silent === true ? "silent" : "closed";
 }

@@ -5,7 +5,7 @@ import { StatOffset } from "../core/znode/statLayout.ts";
 import type { WireEvent } from "./engine/engineTypes.ts";
 
 /** What happened to a znode. */
-interface TreeChange {
+export interface TreeChange {
   readonly what: "created" | "changed" | "deleted";
   readonly atMs: number;
   readonly path: string;
@@ -53,7 +53,7 @@ export class Timeline {
    *
    * @param changed Is told of the same changes.
    */
-  watch(tree: Tree, nowMs: () => number, changed: (path: string) => void): void {
+  watch(tree: Tree, nowMs: () => number, changed: (change: TreeChange) => void): void {
     const { listener } = tree;
     if (listener === null) return;
     const add = (what: TreeChange["what"], path: string, zxid: bigint): void => {
@@ -63,8 +63,9 @@ export class Timeline {
       if (what === "created") this.#keepOwner(tree, path);
       const session = this.#owners.get(path);
       if (what === "deleted") this.#owners.delete(path);
-      this.add({ what, atMs: nowMs(), path, ...(session !== undefined && { session }) });
-      changed(path);
+      const change = { what, atMs: nowMs(), path, ...(session !== undefined && { session }) };
+      this.add(change);
+      changed(change);
     };
     // The server's own listener comes last, since it writes the events of the watches.
     tree.listener = {

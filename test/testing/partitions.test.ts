@@ -1,7 +1,11 @@
 import { expect } from "chai";
 import { connect } from "../../src/client/node/nodeClient.ts";
 import { until } from "../../src/testing/engine/until.ts";
-import { startTestServer, type TestServer, type TestServerMember } from "../../src/testing/startTestServer.ts";
+import {
+  startTestServer,
+  type TestServer,
+  type TestServerMember,
+} from "../../src/testing/startTestServer.ts";
 import { createBody } from "../support/rawClient.ts";
 import { EngineClient, Op } from "./engine/engineClient.ts";
 
@@ -78,7 +82,9 @@ describe("a cut line", () => {
   it("is refused with what to write instead", async () => {
     await using server = await startTestServer();
     const said = await Promise.all(
-      ["cut?from=1", "cut?from=4", "cut", "isolate?silent=yes"].map((act) => post(server, `/servers/1/${act}`)),
+      ["cut?from=1", "cut?from=4", "cut", "isolate?silent=yes"].map((act) =>
+        post(server, `/servers/1/${act}`),
+      ),
     );
     expect(said).to.deep.equal([
       { error: "server 1 has no line to itself; write the id of another one" },

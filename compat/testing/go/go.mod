@@ -1,4 +1,4 @@
-module zabra/testing
+module example
 
 go 1.21
 

@@ -1,4 +1,4 @@
-package testing
+package example
 
 import (
 	"fmt"
@@ -6,8 +6,8 @@ import (
 	"testing"
 	"time"
 
+	"example/zabraserver"
 	"github.com/go-zookeeper/zk"
-	"zabra/testing/zabraserver"
 )
 
 // connect returns a client that is connected, and its states from then on.
@@ -141,6 +141,30 @@ func TestHelperStopsALeader(t *testing.T) {
 		server.Member(member.ID, "start")
 		if !server.Servers()[member.ID-1].Serving {
 			t.Fatalf("server %d is not back", member.ID)
+		}
+	}
+}
+
+func TestHelperKeepsSpacesApart(t *testing.T) {
+	server := zabraserver.Start(t, "--token", "secret")
+	ours, theirs := server.Space(), server.Space()
+	client, _ := connect(t, theirs)
+	ours.Fault(zabraserver.Fault{Do: "silence", Always: true})
+	delayed := theirs.Fault(zabraserver.Fault{Do: "delay", Ms: 1, Session: client.SessionID()})
+	create(t, client, theirs.Root+"/a", 0)
+	ours.Reset()
+	if theirs.Tree("/")["/a"] != "one" || len(ours.Sessions()) != 0 || delayed.Hits()[0].Path != "/a" {
+		t.Fatal(theirs.Tree("/"), ours.Sessions(), delayed.Hits())
+	}
+}
+
+func TestHelperPartsServersSilently(t *testing.T) {
+	server := zabraserver.Start(t, "--servers", "3")
+	server.Isolate(1, true)
+	server.Cut(2, 3, true)
+	for _, member := range server.Servers() {
+		if !member.Serving {
+			t.Fatalf("server %d has noticed it at once", member.ID)
 		}
 	}
 }

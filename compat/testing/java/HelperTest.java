@@ -113,4 +113,27 @@ class HelperTest {
       assertTrue((Boolean) server.servers().get((int) id - 1).get("serving"));
     }
   }
+
+  @Test
+  void spacesKeepApart() throws Exception {
+    try (var ours = zookeeper.space(); var theirs = zookeeper.space()) {
+      ours.fault(Map.of("do", "silence", "times", 0));
+      long session = connect(theirs, 0).getZookeeperClient().getZooKeeper().getSessionId();
+      var delayed = theirs.fault(Map.of("do", "delay", "ms", 1, "on", Map.of("op", "create", "session", session)));
+      client.create().withMode(EPHEMERAL).forPath("/here");
+      ours.expire("all");
+      assertEquals(List.of("/here"), theirs.sessions(session).get(0).get("ephemerals"));
+      assertEquals("/here", delayed.hits().get(0).get("path"));
+      client.close();
+    }
+  }
+
+  @Test
+  void aPartitionIsSilent() throws Exception {
+    try (var server = new ZabraServer("--servers", "3").start()) {
+      server.isolate(1, true);
+      server.cut(2, 3, true);
+      assertTrue(server.servers().stream().allMatch(each -> each.get("serving").equals(true)));
+    }
+  }
 }

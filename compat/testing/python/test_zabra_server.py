@@ -126,3 +126,26 @@ def test_the_server_ends_with_a_killed_test_run():
     assert gone.get(timeout=10) == KazooState.SUSPENDED
     client.stop()
     client.close()
+
+
+def test_spaces_keep_apart():
+    with ZabraServer(token="secret") as server, server.space() as ours, server.space() as theirs:
+        client = KazooClient(theirs.connect_string)
+        client.start()
+        silence = ours.fault("silence", times=0)
+        client.create("/a", b"one", ephemeral=True)
+        ours.expire()
+        assert (ours.tree(), ours.sessions(), silence.hits) == ({}, [], [])
+        assert theirs.sessions(client.client_id)[0]["ephemerals"] == ["/a"]
+        with pytest.raises(ZabraError, match="all spaces share"):
+            ours.advance(1)
+        client.stop()
+        client.close()
+
+
+def test_a_partition_is_silent():
+    with ZabraServer(servers=3) as server:
+        leader, one, other = sorted(server.servers(), key=lambda each: not each["leader"])
+        server.server(one["id"]).isolate(silent=True)
+        server.server(other["id"]).cut(leader["id"], silent=True)
+        assert all(each["serving"] for each in server.servers())

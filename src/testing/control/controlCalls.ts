@@ -1,5 +1,8 @@
-import type { CutOptions, FaultOrder, TestServer, TestServerMember } from "../testServer.ts";
 import { ZabraError } from "../../core/zabraError.ts";
+import { sharedBySpaces } from "../engine/faultForm.ts";
+import type { FaultOrder, TestActs } from "../testActs.ts";
+import type { CutOptions, TestServer, TestServerMember } from "../testServer.ts";
+import type { TestSpace } from "../testSpace.ts";
 import type { TreeForm } from "../znodes/treeForm.ts";
 
 /** What a call has brought. */
@@ -11,7 +14,7 @@ interface Asked {
 }
 
 /** One call of the control. */
-export interface ControlCall {
+export interface ControlCall<Target = TestServer> {
   readonly method: string;
   /** Its path, with `<id>` for a part that differs. */
   readonly path: string;
@@ -22,36 +25,45 @@ export interface ControlCall {
   /** An example of its body. Without one it takes none. */
   readonly body?: string;
   /** What it answers; `{}` for undefined. */
-  run(server: TestServer, asked: Asked): unknown;
+  readonly run: (target: Target, asked: Asked) => unknown;
 }
+
+/** The calls that a space has, too, below `/spaces/<id>`. */
+const actCalls: readonly ControlCall<TestActs>[] = [
+  call("GET /sessions", (acts) => acts.sessions()),
+  call("GET /sessions/<id>", (acts, { id }) => acts.sessions(id)),
+  call("POST /sessions/<id>/expire", (acts, { id }) => acts.expire(id)),
+  call("POST /sessions/<id>/disconnect", (acts, { id }) => acts.disconnect(id)),
+  call(
+    "POST /faults",
+    async (acts, { body }) => ({ id: (await acts.fault(body as FaultOrder)).id }),
+    '{"do":"lose-reply","on":{"op":"create"}}',
+  ),
+  call("GET /faults", async (acts) =>
+    (await acts.faults()).map(({ id, fault, hits }) => ({ id, ...fault, hits })),
+  ),
+  call("DELETE /faults", (acts) => acts.liftFault()),
+  call("DELETE /faults/<id>", (acts, { id }) => acts.liftFault(id)),
+  call("GET /tree?path=/", (acts, { query }) => acts.tree(query.get("path") ?? "/")),
+  call(
+    "PUT /tree",
+    (acts, { body }) => acts.load(body as TreeForm),
+    '{"/a":"text","/a/b":{"base64":"AAE="}}',
+  ),
+  call("POST /reset", (acts) => acts.reset()),
+  call("POST /checkpoint", async (acts) => ({ id: await acts.checkpoint() })),
+  call("POST /rollback/<id>", (acts, { id }) => acts.rollback(id)),
+  call("GET /events?since=0", (acts, { query }) =>
+    acts.events(wholeNumber(query.get("since") ?? "0", "since")),
+  ),
+];
 
 const memberActs = ["stop", "start", "pause", "resume", "rejoin"] as const;
 
-const calls: readonly ControlCall[] = [
-  call("GET /sessions", (server) => server.sessions()),
-  call("POST /sessions/<id>/expire", (server, { id }) => server.expire(id)),
-  call("POST /sessions/<id>/disconnect", (server, { id }) => server.disconnect(id)),
-  {
-    ...call("POST /faults", async (server, { body }) => ({
-      id: (await server.fault(body as FaultOrder)).id,
-    })),
-    body: '{"do":"lose-reply","on":{"op":"create"}}',
-  },
-  call("GET /faults", async (server) =>
-    (await server.faults()).map(({ id, fault, hits }) => ({ id, ...fault, hits })),
+const serverCalls: readonly ControlCall[] = [
+  call("POST /clock/advance?ms=30000", (server, { query }) =>
+    server.advance(wholeNumber(query.get("ms"), "ms")),
   ),
-  call("DELETE /faults", (server) => server.liftFault()),
-  call("DELETE /faults/<id>", (server, { id }) => server.liftFault(id)),
-  call("GET /tree?path=/", (server, { query }) => server.tree(query.get("path") ?? "/")),
-  {
-    ...call("PUT /tree", (server, { body }) => server.load(body as TreeForm)),
-    body: '{"/a":"text","/a/b":{"base64":"AAE="}}',
-  },
-  call("POST /reset", (server) => server.reset()),
-  call("POST /checkpoint", async (server) => ({ id: await server.checkpoint() })),
-  call("POST /rollback/<id>", (server, { id }) => server.rollback(id)),
-  call("POST /clock/advance?ms=30000", (server, { query }) => server.advance(wholeNumber(query.get("ms"), "ms"))),
-  call("GET /events?since=0", (server, { query }) => server.events(wholeNumber(query.get("since") ?? "0", "since"))),
   call("GET /servers", (server) =>
     server.servers.map(({ id, connectString, isServing, isLeader }) => ({
       id,
@@ -60,14 +72,29 @@ const calls: readonly ControlCall[] = [
       leader: isLeader,
     })),
   ),
-  ...memberActs.map((act) => call(`POST /servers/<id>/${act}`, (server, { id }) => memberIn(server, id)[act]())),
+  ...memberActs.map((act) =>
+    call<TestServer>(`POST /servers/<id>/${act}`, (server, { id }) => memberIn(server, id)[act]()),
+  ),
   call("POST /servers/<id>/isolate?silent=true", (server, { id, query }) =>
     memberIn(server, id).isolate(cutOptions(query)),
   ),
   call("POST /servers/<id>/cut?from=2&silent=true", (server, { id, query }) =>
     memberIn(server, id).cut(wholeNumber(query.get("from"), "from"), cutOptions(query)),
   ),
+  call("POST /spaces", async (server) => spaceForm(await server.space())),
+  call("GET /spaces", (server) => server.spaces.map(spaceForm)),
+  call("DELETE /spaces/<id>", (server, { id }) => spaceIn(server, id).remove()),
 ];
+
+function spaceForm({ id, connectString, root, control }: TestSpace): object {
+  return { id, connectString, root, control };
+}
+
+function spaceIn({ spaces }: TestServer, id: string): TestSpace {
+  const space = spaces.find((each) => each.id === id);
+  if (space !== undefined) return space;
+  throw new ZabraError(`there is no space ${id}`, "POST /spaces makes one", { code: "NOT_FOUND" });
+}
 
 function memberIn(server: TestServer, id: string): TestServerMember {
   return server.server(wholeNumber(id, "the server's id"));
@@ -79,11 +106,11 @@ function cutOptions(query: URLSearchParams): CutOptions {
   throw new ZabraError(`silent is ${JSON.stringify(silent)}`, "write true or false", { code: "BAD_REQUEST" });
 }
 
-/** @param example Method, path and parameter, such as `GET /tree?path=/`. */
-function call(example: string, run: ControlCall["run"]): ControlCall {
+/** @param example Method, path and parameters, such as `GET /tree?path=/`. */
+function call<Target>(example: string, run: ControlCall<Target>["run"], body?: string): ControlCall<Target> {
   const [method, path, query] = example.split(/[ ?]/);
   const parameters = [...new URLSearchParams(query).keys()];
-  return { method, path, example: example.slice(method.length + 1), parameters, run };
+  return { method, path, example: example.slice(method.length + 1), parameters, run, ...(body && { body }) };
 }
 
 function wholeNumber(text: string | null, name: string): number {
@@ -95,18 +122,34 @@ function wholeNumber(text: string | null, name: string): number {
   );
 }
 
+/** A call, and what stands for `<id>` in its path. */
+interface FoundCall<Target> {
+  readonly call: ControlCall<Target>;
+  readonly params: string;
+}
+
 /** Finds a call by its method and path. Throws a `ZabraError` that names the calls there are. */
-export function findCall(
+export function findCall(method: string, path: string): FoundCall<TestServer> {
+  const [, space, below] = /^\/spaces\/([^/]+)(\/.+)$/.exec(path) ?? [];
+  if (below === undefined) return findIn([...actCalls, ...serverCalls], method, path);
+  if (below.startsWith("/clock")) throw sharedBySpaces("advance moves the clock");
+  if (below.startsWith("/servers")) throw sharedBySpaces("this call is about the servers");
+  const { call: own, params } = findIn(actCalls, method, below);
+  return { call: { ...own, run: (server, asked) => own.run(spaceIn(server, space), asked) }, params };
+}
+
+function findIn<Target>(
+  calls: readonly ControlCall<Target>[],
   method: string,
   path: string,
-): { readonly call: ControlCall; readonly params: string } {
+): FoundCall<Target> {
   const found = calls.flatMap((each) => {
     const id = idIn(each.path, path);
     return id === null ? [] : [{ call: each, params: id }];
   });
   const fitting = found.find((each) => each.call.method === method);
   if (fitting !== undefined) return fitting;
-  const known = (list: readonly ControlCall[]): string =>
+  const known = (list: readonly ControlCall<Target>[]): string =>
     list.map((each) => `${each.method} ${each.example}`).join(", ");
   if (found.length > 0)
     throw new ZabraError(

@@ -1,4 +1,5 @@
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from "node:http";
+import { formatHex } from "../../../protocol/longs.ts";
 import { errorText } from "../../core/thrown.ts";
 import { httpStatusOf, ZabraError } from "../../core/zabraError.ts";
 import type { TestServer } from "../testServer.ts";
@@ -59,13 +60,18 @@ async function read(request: IncomingMessage): Promise<string> {
   return Buffer.concat(chunks).toString("utf8").trim();
 }
 
+/** The id of a session as a number, alone or first in kazoo's pair. `JSON.parse` would round it. */
+const longSessionId = /("(?:session|ephemeral)"\s*:\s*(?:\[\s*)?)(-?[1-9]\d{15,18})(?=\s*[,}])/g;
+const asHexText = (_: string, before: string, digits: string): string =>
+  `${before}"${formatHex(BigInt(digits))}"`;
+
 function parse(text: string, expected: string | undefined, call: string): unknown {
   if (expected === undefined) {
     if (text === "" || text === "{}" || text === "null") return null;
     throw new ZabraError(`${call} takes no body`, "leave it out");
   }
   try {
-    return JSON.parse(text);
+    return JSON.parse(text.replace(longSessionId, asHexText));
   } catch (error) {
     const found = text === "" ? "there is no body" : `the body is no JSON (${errorText(error)})`;
     throw new ZabraError(found, `write one such as ${expected}`);

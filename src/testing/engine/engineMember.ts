@@ -12,6 +12,8 @@ import type { ServerInside, TestSeams } from "../../shell/server/testSeams.ts";
 import { FaultyWire } from "./faultyWire.ts";
 import type { DiskFaults } from "./diskFaults.ts";
 import type { EngineOptions } from "./engineTypes.ts";
+import type { EngineSpace } from "./faultList.ts";
+import { withLoosePorts } from "./loosePorts.ts";
 import { MemberClock, type SessionClock } from "./stillClocks.ts";
 import { memberConfig } from "./memberConfig.ts";
 import type { MemberNet, Parting } from "./memberNet.ts";
@@ -46,6 +48,7 @@ export class EngineMember {
   #inside: ServerInside | null = null;
   readonly #roleListeners: ((core: ZooKeeperServer) => void)[] = [];
   #clock = new MemberClock();
+  #frameBytesMax = 0;
   #isPaused = false;
   #isIsolated = false;
   /** The start or stop in progress. The next one waits for it. */
@@ -58,8 +61,13 @@ export class EngineMember {
     this.#port = parts.ports[id - 1];
   }
 
+  /** The address that it listens on. */
+  get host(): string {
+    return this.#parts.options.host ?? "127.0.0.1";
+  }
+
   get connectString(): string {
-    const { host = "127.0.0.1" } = this.#parts.options;
+    const { host } = this;
     const reached = isWildcard(host) ? "127.0.0.1" : host;
     return `${reached.includes(":") && !reached.startsWith("[") ? `[${reached}]` : reached}:${this.#port}`;
   }
@@ -97,6 +105,23 @@ export class EngineMember {
   async admitHttp(socket: Socket): Promise<void> {
     if (this.#server === null) socket.destroy();
     else await this.#server.admitHttp(socket);
+  }
+
+  /** Serves a client that has come by the port of a space. Closes it while the server does not run. */
+  admit(accepted: AcceptedClient, space: EngineSpace): void {
+    if (this.#server === null) accepted.socket.destroy();
+    else this.#inside?.admit(this.#wired(accepted, space));
+  }
+
+  /** Puts a wire between a client and the server. */
+  #wired(accepted: AcceptedClient, space: EngineSpace | null): AcceptedClient {
+    const { wires } = this.#parts;
+    const isRunning = (): boolean => this.#inside?.context.life.isServing === true;
+    const server = { id: this.id, frameBytesMax: this.#frameBytesMax, isRunning };
+    const wire = new FaultyWire(accepted, server, wires);
+    wires.add(wire, space);
+    if (this.#isPaused) wire.freeze();
+    return { ...accepted, socket: wire };
   }
 
   /** Returns a connection with the identity `super`. `sessions()` leaves it out, and no fault strikes it. */
@@ -174,8 +199,8 @@ export class EngineMember {
     else for (const { level, text } of notices) log[level](text);
     this.#clock = new MemberClock();
     const durable = await import("../../shell/disk/durableDisk.ts");
-    const seams = this.#seams(durable, config.limits.juteMaxBufferBytes);
-    const server = await runServer(config, { log, seams });
+    this.#frameBytesMax = config.limits.juteMaxBufferBytes;
+    const server = await withLoosePorts(() => runServer(config, { log, seams: this.#seams(durable) }));
     this.#server = server;
     this.#port = server.address.port;
     // A full disk ends the server, as it would end its process.
@@ -189,10 +214,9 @@ export class EngineMember {
     for (const wire of this.#parts.wires.of(this.id)) if (wire.isSilent) wire.cut();
   }
 
-  #seams(durable: DurableDisk, frameBytesMax: number): TestSeams {
+  #seams(durable: DurableDisk): TestSeams {
     const disk = this.#disk;
-    const { net, clock, leads, wires } = this.#parts;
-    const isRunning = (): boolean => this.#inside?.context.life.isServing === true;
+    const { net, clock, leads } = this.#parts;
     return {
       clock: this.#clock,
       disk: {
@@ -206,12 +230,7 @@ export class EngineMember {
       transport: net?.transportOf(this.id) ?? null,
       httpOnDemand: this.#parts.options.console === true,
       opened: (inside) => (this.#inside = inside),
-      client: (accepted: AcceptedClient) => {
-        const wire = new FaultyWire(accepted, { id: this.id, frameBytesMax, isRunning }, wires);
-        wires.add(wire);
-        if (this.#isPaused) wire.freeze();
-        return { ...accepted, socket: wire };
-      },
+      client: (accepted) => this.#wired(accepted, null),
       core: (given, real, role) => {
         if (role.kind === "leader") leads(this.id);
         return clock.core(given, real);

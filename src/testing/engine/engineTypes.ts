@@ -22,8 +22,9 @@ export interface EngineOptions {
 }
 
 /**
- * The id of a session in any form that a client gives it: text as `SessionInfo` has it, a number, or the
- * eight bytes of node-zookeeper-client. `all` stands for each.
+ * The id of a session in any form that a client gives it: text as `SessionInfo` has it, also without 0x or
+ * in decimal digits, a bigint, or the eight bytes of node-zookeeper-client. `all` stands for each. A number
+ * beyond 2^53 is refused, since it has lost digits.
  */
 export type SessionId = string | number | bigint | Uint8Array;
 

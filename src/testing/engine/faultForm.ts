@@ -2,6 +2,7 @@ import { ErrorCode } from "../../../protocol/errors.ts";
 import { ZabraError } from "../../core/zabraError.ts";
 import { parseHex } from "../../../protocol/longs.ts";
 import { opNames, readOpName, type OpName } from "./opNames.ts";
+import { pathBelow } from "./rootedPaths.ts";
 
 const kinds = [
   "lose-reply",
@@ -39,8 +40,12 @@ const diskKinds: ReadonlySet<string> = new Set(["slow-disk", "full-disk"]);
 const eventOps: readonly string[] = ["create", "delete", "set", "children"];
 const msMax = 2 ** 31 - 1;
 
-/** Reads a fault from JSON. Throws an ZabraError that says what to write instead. */
-export function readFault(value: unknown, servers: number): FaultForm {
+/**
+ * Reads a fault from JSON. Throws a ZabraError that says what to write instead.
+ *
+ * @param root Of the space that it is for.
+ */
+export function readFault(value: unknown, servers: number, root = "/"): FaultForm {
   const example = '{"do":"lose-reply","on":{"op":"create"}}';
   const fields = fieldsOf(value, "a fault", ["do", "on", "times", "share", "ms", "code"], example);
   const kind = kinds.find((name) => name === fields["do"]);
@@ -52,11 +57,12 @@ export function readFault(value: unknown, servers: number): FaultForm {
     ["op", "path", "session", "server"],
     '{"op":"create","path":"/a/**"}',
   );
+  if (root !== "/" && diskKinds.has(kind)) throw sharedBySpaces(`${kind} strikes a disk`);
   refuseMisfits(kind, fields, on);
   return {
     do: kind,
     op: on["op"] === undefined ? null : readOp(on["op"], kind),
-    path: on["path"] === undefined ? null : new PathPattern(textOf(on["path"], "path", "/locks/**")),
+    path: on["path"] === undefined ? null : new PathPattern(textOf(on["path"], "path", "/locks/**"), root),
     sessionIds: on["session"] === undefined ? null : readSessionId(on["session"]),
     server: on["server"] === undefined ? null : readServer(on["server"], servers),
     times: readTimes(fields["times"] ?? 1),
@@ -66,13 +72,22 @@ export function readFault(value: unknown, servers: number): FaultForm {
   };
 }
 
+/** Returns the refusal of an act that cannot be confined to a space. */
+export function sharedBySpaces(act: string): ZabraError {
+  return new ZabraError(`${act}, which all spaces share`, "start a test server of its own for this test", {
+    code: "BAD_REQUEST",
+  });
+}
+
 /**
  * Reads the id of a session in any form that a client gives it: hexadecimal as `sessions()` shows it, also
- * without 0x; a number with or without a sign; the eight bytes of node-zookeeper-client.
+ * without 0x; a number with or without a sign; the eight bytes of node-zookeeper-client; kazoo's pair of id
+ * and password.
  *
  * @returns The ids that it may stand for, the likeliest first: some digits are a number in both systems.
  */
 export function readSessionId(value: unknown): readonly bigint[] {
+  if (Array.isArray(value) && value.length === 2 && !Array.isArray(value[0])) return readSessionId(value[0]);
   if (typeof value === "bigint" || (typeof value === "number" && Number.isSafeInteger(value)))
     return [BigInt.asIntN(64, BigInt(value))];
   if (ArrayBuffer.isView(value) && value.byteLength === 8)
@@ -213,13 +228,13 @@ export class PathPattern {
   readonly #form: RegExp;
 
   /** @throws ZabraError if it does not begin with a slash. */
-  constructor(text: string) {
+  constructor(text: string, root = "/") {
     if (!text.startsWith("/"))
       throw new ZabraError(
         `path is ${JSON.stringify(text)}`,
         "write the whole path from / on, such as /locks/** for all below /locks",
       );
-    const levels = text.slice(1).split("/");
+    const levels = pathBelow(root, text).slice(1).split("/");
     const forms = levels.map((level, index) => {
       if (level === "**") return index === levels.length - 1 ? "(?:/[^/]+)+" : "(?:/[^/]+)*";
       if (level === "*") return "/[^/]+";

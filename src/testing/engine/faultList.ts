@@ -5,6 +5,21 @@ import type { Strike } from "./faultyWire.ts";
 import type { ActiveFault, FaultHit, WireEvent } from "./engineTypes.ts";
 import { readFault, type FaultForm, type FaultKind, type AskedPath } from "./faultForm.ts";
 import type { OpName } from "./opNames.ts";
+import { seenFrom } from "./rootedPaths.ts";
+
+/**
+ * What the engine knows of a space. A connection belongs to the space whose port it has come by, and a session
+ * to that of its first connection, whichever port it takes later.
+ */
+export interface EngineSpace {
+  readonly root: string;
+  /** The faults that strike its clients alone. */
+  readonly faults: FaultList;
+  /** Number of sessions that it has had. Chaos draws by it, so other spaces do not change what it does. */
+  sessionCount: number;
+  /** Is told of what happens to its clients, with the paths of the whole server. */
+  hear(event: WireEvent): void;
+}
 
 /** What a fault may strike: a request, an event or the disk of a server. */
 export interface Target {
@@ -12,6 +27,8 @@ export interface Target {
   readonly sessionId?: bigint;
   readonly op?: OpName | null;
   readonly paths?: readonly AskedPath[] | undefined;
+  /** The space of the client. */
+  readonly space?: EngineSpace | null;
 }
 
 /** Most hits that a fault remembers. A test that wants more looks at `events()`. */
@@ -107,22 +124,25 @@ const faultsMax = 1000;
 /** What faults have to do with. */
 export interface FaultHost {
   /** Tells of an event and returns its time. */
-  emit(event: Omit<WireEvent, "atMs">): number;
+  emit(event: Omit<WireEvent, "atMs">, space: EngineSpace | null): number;
   /** Called for each new fault, which may strike at once. */
   added(fault: LiveFault): void;
   /** Resolves when nothing is left of the fault. */
   lifted(fault: LiveFault): Promise<void>;
 }
 
-/** The faults of an engine, in the order in which they were added. The first one that fits strikes. */
+/** The faults of an engine or a space, in the order of their adding. The first one that fits strikes. */
 export class FaultList {
   readonly #seed: string;
   readonly #servers: number;
   readonly #host: FaultHost;
   readonly #live = new Map<string, LiveFault>();
+  readonly #root: string;
   #count = 0;
 
-  constructor(seed: string, servers: number, host: FaultHost) {
+  /** @param root Of a space. The paths of its faults and their hits begin there. */
+  constructor(seed: string, servers: number, host: FaultHost, root = "/") {
+    this.#root = root;
     this.#seed = seed;
     this.#servers = servers;
     this.#host = host;
@@ -130,7 +150,7 @@ export class FaultList {
 
   /** Adds a fault, an object as in docs. Throws an ZabraError that says what to write instead. */
   add(value: unknown): ActiveFault {
-    const form = readFault(value, this.#servers);
+    const form = readFault(value, this.#servers, this.#root);
     if (this.#live.size >= faultsMax)
       throw new ZabraError(`there are ${faultsMax} faults already`, "lift those that are used up");
     const id = String(++this.#count);
@@ -180,11 +200,11 @@ export class FaultList {
   hit(fault: LiveFault, target: Target): void {
     const { path } = fault.form;
     const paths = target.paths?.filter((asked) => path === null || path.matches(asked));
-    fault.hit(this.tell(fault.do, { ...target, paths }));
+    fault.hit(seenFrom(this.#root, this.tell(fault.do, { ...target, paths })));
   }
 
   /** Tells of a fault that has struck. */
-  tell(kind: FaultKind, { server, sessionId = 0n, op, paths = [] }: Target): FaultHit {
+  tell(kind: FaultKind, { server, sessionId = 0n, op, paths = [], space = null }: Target): FaultHit {
     const path = paths.at(0)?.path;
     const hit = {
       ...(sessionId === 0n ? {} : { session: formatHex(sessionId) }),
@@ -192,6 +212,6 @@ export class FaultList {
       ...(path === undefined ? {} : { path }),
       server,
     };
-    return { ...hit, atMs: this.#host.emit({ what: "fault", do: kind, ...hit }) };
+    return { ...hit, atMs: this.#host.emit({ what: "fault", do: kind, ...hit }, space) };
   }
 }

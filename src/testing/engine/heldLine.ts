@@ -65,7 +65,7 @@ export class HeldLine {
       if (first === undefined) return;
       const waitMs = first.dueMs - steadyMs();
       if (waitMs > 0) {
-        this.#timer = setTimeout(() => this.#goOn(), Math.ceil(waitMs));
+        this.#timer = setTimeout(() => this.#goOn(), Math.ceil(waitMs)).unref();
         return;
       }
       this.#steps.shift();

@@ -73,7 +73,7 @@ class MemberTransport extends PeerTransport {
     const timer = setTimeout(() => {
       giveUp();
       end.failed("timeout", "info");
-    }, patienceMs);
+    }, patienceMs).unref();
     net.dials.add(dial);
     net.dialSoon();
     return giveUp;

@@ -10,7 +10,7 @@ import type { EngineOptions, SessionId, SessionInfo, WireEvent } from "./engineT
 import { EngineMember, type MemberParts } from "./engineMember.ts";
 import { expiryLog, endSessions } from "./sessionExpiry.ts";
 import { readSessionId, shown } from "./faultForm.ts";
-import { FaultList, type LiveFault } from "./faultList.ts";
+import { FaultList, type EngineSpace, type FaultHost, type LiveFault } from "./faultList.ts";
 import { serversMax } from "./memberConfig.ts";
 import type { MemberNet } from "./memberNet.ts";
 import { realSessionClock, VirtualSessionClock } from "./stillClocks.ts";
@@ -62,6 +62,7 @@ export class TestEngine {
   readonly faults: FaultList;
   readonly #startedMs = steadyMs();
   readonly #listeners = new Set<(event: WireEvent) => void>();
+  readonly #servers: number;
   readonly #wires: Wires;
   readonly #disks = new DiskFaults(() => this.faults);
   readonly #virtual: VirtualSessionClock | null;
@@ -72,16 +73,13 @@ export class TestEngine {
     this.seed = options.chaos ?? null;
     this.#virtual = options.clock === "virtual" ? new VirtualSessionClock() : null;
     const clock = this.#virtual ?? realSessionClock;
-    this.faults = new FaultList(String(this.seed ?? ""), ports.length, {
-      emit: (event) => this.#emit(event),
-      added: (fault) => this.#wires.faultAdded(fault),
-      lifted: (fault) => this.#lifted(fault),
-    });
+    this.#servers = ports.length;
+    this.faults = this.faultList("/", () => null);
     this.#wires = new Wires({
       seed: this.seed === null ? null : String(this.seed),
       faults: this.faults,
       now: () => clock.now(),
-      emit: (event) => this.#emit(event),
+      emit: (event, space) => this.#emit(event, space),
     });
     const parts: MemberParts = {
       options,
@@ -107,9 +105,20 @@ export class TestEngine {
     return Math.floor(steadyMs() - this.#startedMs);
   }
 
-  #emit(event: Omit<WireEvent, "atMs">): number {
+  /** Returns a new list of faults, which strike the clients of one space, or with null all clients. */
+  faultList(root: string, spaceOf: () => EngineSpace | null): FaultList {
+    const host: FaultHost = {
+      emit: (event, space) => this.#emit(event, space),
+      added: (fault) => this.#wires.faultAdded(fault, spaceOf()),
+      lifted: (fault) => this.#lifted(fault),
+    };
+    return new FaultList(String(this.seed ?? ""), this.#servers, host, root);
+  }
+
+  #emit(event: Omit<WireEvent, "atMs">, space: EngineSpace | null = null): number {
     const { atMs } = this;
     for (const listener of this.#listeners) listener({ ...event, atMs });
+    space?.hear({ ...event, atMs });
     return atMs;
   }
 
@@ -121,8 +130,11 @@ export class TestEngine {
 
   // ---- sessions ----------------------------------------------------------------------------------------
 
-  sessions(): SessionInfo[] {
-    return Array.from(this.#wires.sessions.values())
+  // With a space, each of these acts knows the sessions of that space alone.
+
+  /** Describes all sessions, or the one with an id if it has not ended. */
+  sessions(id: SessionId = "all", space: EngineSpace | null = null): SessionInfo[] {
+    return this.#find(id, space)
       .filter((session) => session.wire !== null || this.#isAlive(session.id))
       .map((session) => this.#describe(session));
   }
@@ -155,28 +167,41 @@ export class TestEngine {
   }
 
   /** Ends a session, or with `all` each, as after its timeout. Resolves when all members have applied it. */
-  async expire(id: SessionId): Promise<void> {
-    const ids = this.#sessionsOf(id).map((session) => session.id);
+  async expire(id: SessionId, space: EngineSpace | null = null): Promise<void> {
+    const ids = this.#sessionsOf(id, space).map((session) => session.id);
     if (ids.length === 0) return;
     await endSessions(this.members, ids);
     for (const each of ids) this.#wires.expired(each);
   }
 
   /** Cuts the connection of a session, or with `all` each. The sessions live on. */
-  async disconnect(id: SessionId): Promise<void> {
-    for (const { wire } of this.#sessionsOf(id)) wire?.cut();
+  async disconnect(id: SessionId, space: EngineSpace | null = null): Promise<void> {
+    for (const { wire } of this.#sessionsOf(id, space)) wire?.cut();
   }
 
-  #sessionsOf(id: SessionId): WireSession[] {
+  /** Cuts the connections of a space, also those that have no session yet, and ends its sessions. */
+  async vacate(space: EngineSpace): Promise<void> {
+    this.#wires.cutAll(space);
+    await this.expire("all", space);
+  }
+
+  #find(id: SessionId, space: EngineSpace | null): WireSession[] {
     const { sessions } = this.#wires;
-    if (id === "all") return [...sessions.values()];
-    const asked = readSessionId(id);
-    const session = asked.map((each) => sessions.get(each)).find((each) => each !== undefined);
-    if (session !== undefined) return [session];
-    const known = Array.from(sessions.keys(), formatHex).join(", ");
+    const isOurs = (session: WireSession): boolean => space === null || session.space === space;
+    if (id === "all") return [...sessions.values()].filter(isOurs);
+    const named = readSessionId(id).flatMap((each) => sessions.get(each) ?? []);
+    return named.filter(isOurs).slice(0, 1);
+  }
+
+  /** Throws a ZabraError that names the sessions there are, if none has the id. */
+  #sessionsOf(id: SessionId, space: EngineSpace | null): WireSession[] {
+    const found = this.#find(id, space);
+    if (id === "all" || found.length > 0) return found;
+    const known = this.#find("all", space).map((session) => formatHex(session.id));
+    const name = typeof id === "string" ? id : formatHex(readSessionId(id)[0]);
     throw new ZabraError(
-      `there is no session ${typeof id === "string" ? id : formatHex(asked[0])}`,
-      known === "" ? "no client has one" : `write all or one of ${known}`,
+      `there is no session ${name}${space === null ? "" : " in this space"}`,
+      known.length === 0 ? "no client has one" : `write all or one of ${known.join(", ")}`,
     );
   }
 

@@ -5,7 +5,7 @@ import { drawStrike, SeededDraws } from "./chaos.ts";
 import type { FaultyWire, Strike, WireHost } from "./faultyWire.ts";
 import type { WireEvent } from "./engineTypes.ts";
 import type { FaultKind } from "./faultForm.ts";
-import type { FaultList, LiveFault, Target } from "./faultList.ts";
+import type { EngineSpace, FaultList, LiveFault, Target } from "./faultList.ts";
 import type { Answer, AskedRequest } from "./frameReader.ts";
 import type { OpName } from "./opNames.ts";
 
@@ -15,7 +15,7 @@ export interface WiresHost {
   readonly faults: FaultList;
   /** The clock of the sessions, in ms. */
   now(): number;
-  emit(event: Omit<WireEvent, "atMs">): void;
+  emit(event: Omit<WireEvent, "atMs">, space: EngineSpace | null): void;
 }
 
 const requestKinds: ReadonlySet<FaultKind> = new Set<FaultKind>([
@@ -44,7 +44,9 @@ export class Wires implements WireHost {
   readonly #host: WiresHost;
   readonly #wires = new Set<FaultyWire>();
   readonly #sessionByWire = new WeakMap<FaultyWire, WireSession>();
-  #sessionCount = 0;
+  readonly #spaceByWire = new WeakMap<FaultyWire, EngineSpace>();
+  /** Counts the sessions that belong to no space. */
+  readonly #outside = { sessionCount: 0 };
 
   constructor(host: WiresHost) {
     this.#host = host;
@@ -55,19 +57,38 @@ export class Wires implements WireHost {
     return Array.from(this.#wires).filter((wire) => wire.server.id === server);
   }
 
-  add(wire: FaultyWire): void {
+  /** @param space The one whose port the client has come by. */
+  add(wire: FaultyWire, space: EngineSpace | null): void {
     this.#wires.add(wire);
+    if (space !== null) this.#spaceByWire.set(wire, space);
+  }
+
+  #spaceOf(wire: FaultyWire): EngineSpace | null {
+    return this.#spaceByWire.get(wire) ?? null;
+  }
+
+  /** Cuts all connections of a space. */
+  cutAll(space: EngineSpace): void {
+    for (const wire of Array.from(this.#wires)) if (this.#spaceOf(wire) === space) wire.cut();
+  }
+
+  /** Returns the fault that strikes. Those of the client's space come before those of the whole server. */
+  #strike(target: Target, isMeant: (fault: LiveFault) => boolean): LiveFault | null {
+    return target.space?.faults.strike(target, isMeant) ?? this.#host.faults.strike(target, isMeant);
   }
 
   // ---- what happens on the wires -----------------------------------------------------------------------
 
   asked(wire: FaultyWire, { op, paths, sessionId }: AskedRequest): Strike | null {
     const session = this.#sessionByWire.get(wire);
-    const target = { server: wire.server.id, sessionId: session?.id ?? sessionId, op, paths };
+    const home = op === "connect" ? this.sessions.get(sessionId)?.space : null;
+    if (home !== undefined && home !== null) this.#spaceByWire.set(wire, home);
+    const space = this.#spaceOf(wire);
+    const target = { server: wire.server.id, sessionId: session?.id ?? sessionId, op, paths, space };
     // Drawn in any case: faults of the test must not change what chaos does later.
     const draws = drawless.has(op) ? null : (session?.draws ?? null);
     const drawn = draws === null ? null : drawStrike(draws);
-    const fault = this.#host.faults.strike(
+    const fault = this.#strike(
       target,
       (each) => requestKinds.has(each.do) && !each.isForConnections && op !== null,
     );
@@ -94,14 +115,23 @@ export class Wires implements WireHost {
   #attach(wire: FaultyWire, { sessionId, timeoutMs }: Answer): void {
     const server = wire.server.id;
     if (sessionId === 0n) return;
+    const space = this.#spaceOf(wire);
     let session = this.sessions.get(sessionId);
     if (session === undefined) {
       const { seed } = this.#host;
-      const draws = seed === null ? null : new SeededDraws(`${seed}/session ${++this.#sessionCount}`);
+      const count = ++(space ?? this.#outside).sessionCount;
+      const draws = seed === null ? null : new SeededDraws(`${seed}/session ${count}`);
       session = new WireSession(sessionId, server, timeoutMs, wire, draws);
       this.sessions.set(sessionId, session);
     }
-    Object.assign(session, { server, timeoutMs, wire, address: wire.address, heardMs: this.#host.now() });
+    Object.assign(session, {
+      server,
+      timeoutMs,
+      wire,
+      space,
+      address: wire.address,
+      heardMs: this.#host.now(),
+    });
     this.#sessionByWire.set(wire, session);
     this.#emit("connected", session, server);
   }
@@ -109,7 +139,8 @@ export class Wires implements WireHost {
   opened(wire: FaultyWire): void {
     const server = wire.server.id;
     const sessionId = this.#sessionByWire.get(wire)?.id ?? 0n;
-    const fault = this.#host.faults.strike({ server, sessionId }, ({ isForConnections }) => isForConnections);
+    const target = { server, sessionId, space: this.#spaceOf(wire) };
+    const fault = this.#strike(target, ({ isForConnections }) => isForConnections);
     if (fault !== null) wire.silence(fault);
   }
 
@@ -122,8 +153,9 @@ export class Wires implements WireHost {
       sessionId: session?.id ?? 0n,
       op: opByEvent.get(type) ?? null,
       paths: [{ path, isSequential: false }],
+      space: this.#spaceOf(wire),
     };
-    return this.#host.faults.strike(target, (each) => each.do === "delay-event");
+    return this.#strike(target, (each) => each.do === "delay-event");
   }
 
   released(wire: FaultyWire): void {
@@ -154,24 +186,20 @@ export class Wires implements WireHost {
     server: number,
     more: { readonly path?: string } = {},
   ): void {
-    this.#host.emit({
-      what,
-      ...(session === undefined ? {} : { session: formatHex(session.id) }),
-      server,
-      ...more,
-    });
+    const id = session === undefined ? {} : { session: formatHex(session.id) };
+    this.#host.emit({ what, ...id, server, ...more }, session?.space ?? null);
   }
 
   // ---- faults ------------------------------------------------------------------------------------------
 
   /** A fault for connections strikes all that fit at once, and counts that as one time. */
-  faultAdded(fault: LiveFault): void {
+  faultAdded(fault: LiveFault, space: EngineSpace | null): void {
     if (!fault.isForConnections) return;
     const struck: [FaultyWire, Target][] = [];
     for (const wire of this.#wires) {
       const session = this.#sessionByWire.get(wire);
-      if (session === undefined || wire.isSilent) continue;
-      const target = { server: wire.server.id, sessionId: session.id };
+      if (session === undefined || wire.isSilent || (space !== null && session.space !== space)) continue;
+      const target = { server: wire.server.id, sessionId: session.id, space: session.space };
       if (fault.fits(target) && fault.draws()) struck.push([wire, target]);
     }
     if (struck.length > 0) fault.takeTime();
@@ -199,6 +227,7 @@ export class WireSession {
   heardMs: number;
   /** Null while the client is not connected. */
   wire: FaultyWire | null = null;
+  space: EngineSpace | null = null;
 
   constructor(id: bigint, server: number, timeoutMs: number, wire: FaultyWire, draws: SeededDraws | null) {
     this.id = id;

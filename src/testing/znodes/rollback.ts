@@ -19,26 +19,26 @@ export interface Rollback {
 }
 
 /** Copies all znodes that a rollback can bring back. */
-export function saveZnodes(tree: Tree): SavedZnodes {
+export function saveZnodes(tree: Tree, root: string): SavedZnodes {
   const saved = new Map<string, Znode>();
-  for (const [path, znode] of znodesFrom(tree, "/", isOwn))
+  for (const [path, znode] of znodesFrom(tree, root, isOwn))
     saved.set(path, { ...znode, data: znode.data === null ? null : new Uint8Array(znode.data) });
   return saved;
 }
 
 /** Compares the tree with an earlier state of it. */
-export function planRollback(tree: Tree, saved: SavedZnodes, counters: TreeCounters): Rollback {
+export function planRollback(tree: Tree, root: string, saved: SavedZnodes, counters: TreeCounters): Rollback {
   const kept = new Set<string>();
   const deleted: string[] = [];
   const changed: [string, Znode][] = [];
   const acls: [string, readonly ACL[]][] = [];
-  for (const [path, znode] of znodesFrom(tree, "/", isOwn)) {
+  for (const [path, znode] of znodesFrom(tree, root, isOwn)) {
     const earlier = saved.get(path);
     // What is below a znode that has to go goes with it.
     if (
       earlier === undefined ||
       !isSameKind(earlier, znode) ||
-      !(path === "/" || kept.has(parentPath(path)))
+      !(path === root || kept.has(parentPath(path)))
     ) {
       deleted.push(path);
       continue;

@@ -9,7 +9,7 @@ import { linkOver, nodeWorld } from "../../client/node/nodeWorld.ts";
 import { ServerConnection } from "../../client/serverConnection.ts";
 import { ConnectionLossError, ZooKeeperError } from "../../client/zooKeeperErrors.ts";
 import type { Tree } from "../../core/tree/tree.ts";
-import { clearInterval, delay, setInterval } from "../../node/realTime.ts";
+import { clearInterval, clearTimeout, delay, setInterval, setTimeout } from "../../node/realTime.ts";
 import type { EngineMember } from "../engine/engineMember.ts";
 import { untilLed } from "../engine/until.ts";
 
@@ -149,7 +149,7 @@ export class SuperClient {
     this.#leave();
     const stream = member.connectInside();
     const connection = new ServerConnection(
-      { ...nodeWorld, open: (_, events) => linkOver(stream, events, (error) => error) },
+      { ...nodeWorld, after, open: (_, events) => linkOver(stream, events, (error) => error) },
       { host: "", port: 0 },
       sessionTimeoutMs,
       { onEvent: () => {}, onAnswer: () => {} },
@@ -176,6 +176,12 @@ export class SuperClient {
     this.#link?.connection.send(call);
     this.#link = null;
   }
+}
+
+/** The timer of the pings does not keep the process alive. */
+function after(ms: number, run: () => void): () => void {
+  const timer = setTimeout(run, ms).unref();
+  return () => clearTimeout(timer);
 }
 
 async function answerOf<Type extends AskedType>(

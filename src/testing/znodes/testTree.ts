@@ -2,15 +2,17 @@ import { ErrorCode } from "../../../protocol/errors.ts";
 import { formatHex } from "../../../protocol/longs.ts";
 import type { MultiRequestOp } from "../../../protocol/records/multiRecords.ts";
 import { opBatches, TooLongOp } from "../../core/changes/opBatches.ts";
-import { isOwn, quotaRoot } from "../../core/changes/ownPaths.ts";
+import { isOwn, quotaRoot, withQuotas } from "../../core/changes/ownPaths.ts";
 import { ConnectionLossError } from "../../client/zooKeeperErrors.ts";
+import { noNode } from "../../core/tree/nodeRef.ts";
 import type { Tree } from "../../core/tree/tree.ts";
+import { pathBelow, pathSeenFrom } from "../engine/rootedPaths.ts";
 import { RefusedRequest, type SuperClient } from "./superClient.ts";
 import { createOp, deleteOp, openAcl, setOp } from "../../core/changes/changeOps.ts";
 import { planRollback, raiseSequence, raiseVersion, saveZnodes, type SavedZnodes } from "./rollback.ts";
 import type { TreeCounters } from "./treeCounters.ts";
 import { checkPath, describedIn, entryOf, isOwnPath, type Described, type TreeForm } from "./treeForm.ts";
-import { nextAfterChild, parentPath, znodesFrom, type Znode } from "../../core/changes/znodeWalk.ts";
+import { nextAfterChild, parentPath, znodeAt, znodesFrom, type Znode } from "../../core/changes/znodeWalk.ts";
 import { ZabraError } from "../../core/zabraError.ts";
 
 /** Most plans for one change. Clients may change the same znodes, and the change then needs another plan. */
@@ -25,42 +27,52 @@ const conflicts: ReadonlySet<number> = new Set([ErrorCode.NONODE, ErrorCode.NODE
 const none = new Uint8Array(0);
 const fixedPaths: ReadonlySet<string> = new Set(["/", "/zookeeper", quotaRoot]);
 
-/** The znodes of a test server, read and changed as a whole by ordinary transactions. */
+/** The znodes of a test server or of a space, read and changed as a whole by ordinary transactions. */
 export class TestTree {
   readonly #client: SuperClient;
   readonly #counters: TreeCounters;
   readonly #requestBytesMax: number;
   readonly #checkpoints = new Map<string, SavedZnodes>();
+  readonly #root: string;
   #lastId = 0;
 
-  /** @param requestBytesMax The server's jute.maxbuffer. */
-  constructor(client: SuperClient, counters: TreeCounters, requestBytesMax: number) {
+  /**
+   * @param requestBytesMax The server's jute.maxbuffer.
+   * @param root Of a space: a child of `/`, at which the paths of all calls begin.
+   */
+  constructor(client: SuperClient, counters: TreeCounters, requestBytesMax: number, root = "/") {
+    this.#root = root;
     this.#client = client;
     this.#counters = counters;
     this.#requestBytesMax = requestBytesMax;
   }
 
   /** Reads all znodes below a path, but for /zookeeper. Empty if there is no such path. */
-  async read(root: string): Promise<TreeForm> {
-    checkPath(root);
+  async read(from: string): Promise<TreeForm> {
+    checkPath(from);
+    const top = pathBelow(this.#root, from);
     const found: TreeForm = {};
-    for (const [path, znode] of znodesFrom(await this.#client.tree(), root, isOwnPath))
-      if (path !== root) found[path] = entryOf(znode);
+    for (const [path, znode] of znodesFrom(await this.#client.tree(), top, isOwnPath))
+      if (path !== top) found[pathSeenFrom(this.#root, path)] = entryOf(znode);
     return found;
   }
 
   /** Creates or sets the znodes of `form`, and creates the parents that are missing. */
   async load(form: unknown): Promise<void> {
-    const wanted = describedIn(form);
+    const wanted = describedIn(form, this.#root);
     await this.#repeat(async (tree) => {
-      const existing = new Map(znodesFrom(tree, "/", isOwnPath));
+      const existing = new Map([
+        ["/", znodeAt(tree, tree.find("/"))],
+        ...znodesFrom(tree, this.#root, isOwnPath),
+      ]);
       const owned = [...wanted].filter(([path, { session }]) => session !== 0n && !existing.has(path));
       for (const [path, { session }] of wanted) {
         const owner = existing.get(path)?.session;
         if (session === 0n || (owner === undefined ? this.#client.isAlive(session) : owner === session))
           continue;
         const reason = owner === undefined ? "has ended" : "does not own the znode that is there";
-        throw new ZabraError(`${path}: session ${formatHex(session)} ${reason}`, `leave "ephemeral" out`, {
+        const seen = pathSeenFrom(this.#root, path);
+        throw new ZabraError(`${seen}: session ${formatHex(session)} ${reason}`, `leave "ephemeral" out`, {
           code: "CONFLICT",
         });
       }
@@ -70,16 +82,42 @@ export class TestTree {
     });
   }
 
-  /** Deletes all znodes but /zookeeper, and all quotas. */
+  /** Deletes all znodes but the root and /zookeeper, and all quotas. A client may have deleted the root. */
   async reset(): Promise<void> {
+    const root = this.#root;
     await this.#repeat(async (tree) => {
-      const ops: MultiRequestOp[] = [];
-      for (const [path, { data }] of znodesFrom(tree, "/", isOwn))
-        if (!fixedPaths.has(path)) ops.push(deleteOp(path));
-        else if (path === "/" && data?.length !== 0) ops.push(setOp(path, none));
-      await this.#write(ops.reverse());
-      await this.#client.setAcl("/", openAcl);
+      const ops = this.#deleteOps(tree, (path) => path === root || fixedPaths.has(path));
+      const ref = tree.find(root);
+      if (ref === noNode) ops.push(createOp(root, none));
+      else if (tree.data(ref)?.length !== 0) ops.push(setOp(root, none));
+      await this.#write(ops);
+      await this.#client.setAcl(root, openAcl);
     });
+  }
+
+  /** Creates the root of a space. Resolves with false if there is such a znode already. */
+  async createRoot(): Promise<boolean> {
+    let isNew = false;
+    await this.#repeat(async (tree) => {
+      if (tree.find(this.#root) !== noNode) return;
+      // After a lost connection the next try may find the root that this one has created.
+      isNew = true;
+      await this.#write([createOp(this.#root, none)]);
+    });
+    return isNew;
+  }
+
+  /** Deletes the root of a space with all below it, and its quotas. */
+  async deleteRoot(): Promise<void> {
+    await this.#repeat((tree) => this.#write(this.#deleteOps(tree, () => false)));
+  }
+
+  /** Returns operations that have children before their parents. */
+  #deleteOps(tree: Tree, isKept: (path: string) => boolean): MultiRequestOp[] {
+    const ops: MultiRequestOp[] = [];
+    for (const top of withQuotas(this.#root))
+      for (const [path] of znodesFrom(tree, top, isOwn)) if (!isKept(path)) ops.push(deleteOp(path));
+    return ops.reverse();
   }
 
   /** Keeps the present state. Returns the id that `rollback` takes. */
@@ -87,7 +125,7 @@ export class TestTree {
     const tree = await this.#client.tree();
     this.#counters.start();
     const id = String(++this.#lastId);
-    this.#checkpoints.set(id, saveZnodes(tree));
+    this.#checkpoints.set(id, saveZnodes(tree, this.#root));
     for (const oldest of this.#checkpoints.keys())
       if (this.#checkpoints.size > checkpointsMax) this.#checkpoints.delete(oldest);
     return id;
@@ -110,7 +148,7 @@ export class TestTree {
     this.#checkpoints.delete(id);
     this.#checkpoints.set(id, saved);
     await this.#repeat(async (tree) => {
-      const { ops, ephemerals, acls } = planRollback(tree, saved, this.#counters);
+      const { ops, ephemerals, acls } = planRollback(tree, this.#root, saved, this.#counters);
       await this.#write(ops);
       for (const [path, acl] of acls) await this.#client.setAcl(path, [...acl]);
       for (const [path, znode] of ephemerals) await this.#restoreOwned(path, znode);

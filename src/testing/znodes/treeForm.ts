@@ -3,6 +3,7 @@ import { textOfData } from "../../core/changes/dataText.ts";
 import { validatePath } from "../../core/paths/paths.ts";
 import { ZabraError } from "../../core/zabraError.ts";
 import { readSessionId } from "../engine/faultForm.ts";
+import { pathBelow } from "../engine/rootedPaths.ts";
 
 /** What a test reads and writes of a znode: its data as text, or more of it in an object. */
 export type TreeEntry =
@@ -47,16 +48,20 @@ export function checkPath(path: unknown): asserts path is string {
   throw new ZabraError(`${JSON.stringify(path)} is no path of a znode`, `write one such as "/a/b"`);
 }
 
-/** Reads a tree that somebody wrote. Throws a `ZabraError` that names the first wrong entry. */
-export function describedIn(form: unknown): Map<string, Described> {
+/**
+ * Reads a tree that somebody wrote, and puts it below `root`. Throws a `ZabraError` that names the first
+ * wrong entry.
+ */
+export function describedIn(form: unknown, root: string): Map<string, Described> {
   // A Map has its entries elsewhere.
   if (typeof form !== "object" || form === null || Symbol.iterator in form)
     throw new ZabraError(`a tree is an object of paths, such as {"/a":"text","/a/b":{"base64":"AAE="}}`);
   const found = new Map<string, Described>();
   for (const [path, entry] of Object.entries(form)) {
     checkPath(path);
-    if (isOwnPath(path)) throw new ZabraError(`${path} belongs to the server`, "leave it out");
-    found.set(path, described(path, entry));
+    const whole = pathBelow(root, path);
+    if (isOwnPath(whole)) throw new ZabraError(`${path} belongs to the server`, "leave it out");
+    found.set(whole, described(path, entry));
   }
   return found;
 }

@@ -10,7 +10,13 @@ import {
 import type { TestServer, ZooKeeper } from "zabra";
 import { elect, type ConnectOptions } from "zabra/client";
 import { ErrorCode, JuteReader, type Stat } from "zabra/protocol";
-import { startTestServer, type TestFault } from "zabra/testing";
+import {
+  startTestServer,
+  testServerAt,
+  type RemoteSpace,
+  type TestFault,
+  type TestSpace,
+} from "zabra/testing";
 
 const options: StartOptions = { port: 0, config: { tickTime: 100 }, log: console };
 
@@ -27,6 +33,10 @@ export async function test(): Promise<TestServer> {
   const fault: TestFault = await server.fault({ do: "lose-reply", on: { op: "create" }, times: 2 });
   console.log(fault.hits[0]?.path, (await server.tree())["/a"], await server.events(1));
   await server.server(1).stop();
+  await server.server(2).isolate({ silent: true });
+  await using near: TestSpace = await server.space();
+  await using far: RemoteSpace = await (await testServerAt(process.env["ZABRA_CONTROL"])).space();
+  console.log(await near.sessions(1n), (await (await far.fault({ do: "silence" })).hits)[0]?.session);
   return server;
 }
 

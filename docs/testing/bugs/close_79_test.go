@@ -1,11 +1,11 @@
-package testing
+package example
 
 import (
 	"testing"
 	"time"
 
+	"example/zabraserver"
 	"github.com/go-zookeeper/zk"
-	"zabra/testing/zabraserver"
 )
 
 // A call that waits for a silent server ends when its client is closed: https://github.com/go-zookeeper/zk/issues/79

@@ -1,11 +1,11 @@
-package testing
+package example
 
 import (
 	"testing"
 	"time"
 
+	"example/zabraserver"
 	"github.com/go-zookeeper/zk"
-	"zabra/testing/zabraserver"
 )
 
 // The client writes its place in the queue, then asks who comes before. If the answer is lost, Lock gives up and

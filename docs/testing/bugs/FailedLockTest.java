@@ -2,10 +2,10 @@ import static java.util.concurrent.TimeUnit.SECONDS;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
-import com.netflix.curator.framework.CuratorFrameworkFactory;
-import com.netflix.curator.framework.recipes.locks.InterProcessMutex;
-import com.netflix.curator.framework.state.ConnectionState;
-import com.netflix.curator.retry.RetryNTimes;
+import org.apache.curator.framework.CuratorFrameworkFactory;
+import org.apache.curator.framework.recipes.locks.InterProcessMutex;
+import org.apache.curator.framework.state.ConnectionState;
+import org.apache.curator.retry.RetryNTimes;
 import java.util.concurrent.CountDownLatch;
 import org.apache.zookeeper.KeeperException.ConnectionLossException;
 import org.junit.jupiter.api.Test;
@@ -13,7 +13,7 @@ import org.junit.jupiter.api.extension.RegisterExtension;
 import zabra.ZabraServer;
 
 /** A lock that could not be taken leaves its place in the queue behind: https://github.com/Netflix/curator/blob/master/CHANGELOG.md, 1.1.11. */
-class LockTest {
+class FailedLockTest {
   @RegisterExtension static final ZabraServer zookeeper = new ZabraServer();
 
   @Test

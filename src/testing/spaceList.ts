@@ -1,0 +1,139 @@
+import type { Tree } from "../core/tree/tree.ts";
+import { ZabraError } from "../core/zabraError.ts";
+import type { WireEvent } from "./engine/engineTypes.ts";
+import type { EngineSpace, FaultList } from "./engine/faultList.ts";
+import { seenFrom } from "./engine/rootedPaths.ts";
+import type { TestEngine } from "./engine/testEngine.ts";
+import { SpacePorts } from "./spacePorts.ts";
+import type { ActParts } from "./testActs.ts";
+import { TestSpace } from "./testSpace.ts";
+import { Timeline, type TreeChange } from "./timeline.ts";
+import type { SuperClient } from "./znodes/superClient.ts";
+import { TestTree } from "./znodes/testTree.ts";
+import { TreeCounters } from "./znodes/treeCounters.ts";
+
+/** Most spaces at a time. Each has a port for each server. */
+const spacesMax = 1000;
+
+/** What the spaces of a server share. */
+export interface SharedParts {
+  readonly engine: TestEngine;
+  readonly client: SuperClient;
+  /** The servers' jute.maxbuffer. */
+  readonly requestBytesMax: number;
+  /** URL of the control. */
+  readonly control: string;
+}
+
+/** All that one space keeps. Nothing else refers to it once it is removed, so it all goes at once. */
+class LiveSpace implements EngineSpace, ActParts {
+  readonly root: string;
+  readonly engine: TestEngine;
+  readonly space = this;
+  readonly faults: FaultList;
+  readonly tree: TestTree;
+  readonly timeline = new Timeline();
+  readonly counters = new TreeCounters();
+  readonly ports = new SpacePorts(this);
+  sessionCount = 0;
+  /** What tests hold. Null until the space is ready, and once its removal has begun. */
+  handle: TestSpace | null = null;
+
+  constructor(root: string, { engine, client, requestBytesMax }: SharedParts) {
+    this.root = root;
+    this.engine = engine;
+    this.faults = engine.faultList(root, () => this);
+    this.tree = new TestTree(client, this.counters, requestBytesMax, root);
+  }
+
+  hear(event: WireEvent | TreeChange): void {
+    this.timeline.add(seenFrom(this.root, event));
+  }
+}
+
+/** The spaces of a test server, from their making to their removal. */
+export class SpaceList {
+  readonly #shared: SharedParts;
+  readonly #byRoot = new Map<string, LiveSpace>();
+  #count = 0;
+  #isClosed = false;
+
+  constructor(shared: SharedParts) {
+    this.#shared = shared;
+  }
+
+  get all(): TestSpace[] {
+    return [...this.#byRoot.values()].flatMap(({ handle }) => handle ?? []);
+  }
+
+  async add(): Promise<TestSpace> {
+    for (;;) {
+      if (this.#byRoot.size >= spacesMax)
+        throw new ZabraError(`there are ${spacesMax} spaces already`, "remove each one after its tests", {
+          code: "CONFLICT",
+        });
+      const id = String(++this.#count);
+      const space = new LiveSpace(`/space-${id}`, this.#shared);
+      this.#byRoot.set(space.root, space);
+      try {
+        const places = await space.ports.open(space.engine.members);
+        // A znode of a test may have the name.
+        if (await space.tree.createRoot()) return (space.handle = this.#handleOf(id, space, places));
+      } finally {
+        if (space.handle === null) this.#forget(space);
+      }
+    }
+  }
+
+  #handleOf(id: string, space: LiveSpace, places: string): TestSpace {
+    let removed: Promise<void> | null = null;
+    return new TestSpace({
+      id,
+      root: space.root,
+      connectString: places + space.root,
+      control: `${this.#shared.control}/spaces/${id}`,
+      acts: () => {
+        if (removed === null) return space;
+        throw new ZabraError(`space ${id} is removed`, "make another one", { code: "NOT_FOUND" });
+      },
+      remove: () => (removed ??= this.#remove(space)),
+    });
+  }
+
+  async #remove(space: LiveSpace): Promise<void> {
+    this.#forget(space);
+    try {
+      await space.faults.liftAll();
+      if (this.#isClosed) return;
+      await space.engine.vacate(space);
+      await space.tree.deleteRoot();
+    } catch (error) {
+      // The end of the server has taken all of it away meanwhile.
+      if (!this.#isClosed) throw error;
+    }
+  }
+
+  #forget(space: LiveSpace): void {
+    space.handle = null;
+    space.ports.close();
+    this.#byRoot.delete(space.root);
+  }
+
+  /** Tells the space that has the znode, once that space is ready. */
+  changed(tree: Tree, change: TreeChange): void {
+    const { path } = change;
+    const end = path.indexOf("/", 1);
+    const space = this.#byRoot.get(end === -1 ? path : path.slice(0, end));
+    if (space === undefined || space.handle === null) return;
+    space.counters.changed(tree, path);
+    space.hear(change);
+  }
+
+  /** Closes all ports and lifts all faults, before the servers stop. */
+  async close(): Promise<void> {
+    this.#isClosed = true;
+    const spaces = [...this.#byRoot.values()];
+    for (const space of spaces) this.#forget(space);
+    await Promise.all(spaces.map(({ faults }) => faults.liftAll()));
+  }
+}

@@ -1,0 +1,84 @@
+import { once } from "node:events";
+import { createServer, type Server, type Socket } from "node:net";
+import { errorText } from "../core/thrown.ts";
+import { ZabraError } from "../core/zabraError.ts";
+import { listenHost } from "../shell/config/listenAddress.ts";
+import { plainAddress } from "../shell/net/javaAddressText.ts";
+import type { EngineMember } from "./engine/engineMember.ts";
+import type { EngineSpace } from "./engine/faultList.ts";
+
+/**
+ * Most ports of removed spaces that no new space gets. A client that nobody has closed calls its port again
+ * and again, and would count as a client of the new space.
+ */
+const retiredMax = 1000;
+const retired = new Set<number>();
+
+/**
+ * The ports of a space, one for each server. A client tells no server its root, and a ping has no path, so the
+ * port is what shows whose client it is.
+ */
+export class SpacePorts {
+  readonly #space: EngineSpace;
+  readonly #listeners: Server[] = [];
+
+  constructor(space: EngineSpace) {
+    this.#space = space;
+  }
+
+  /** Resolves with host:port of each server. After a rejection, `close` gives the other ports back. */
+  async open(members: readonly EngineMember[]): Promise<string> {
+    const places: string[] = [];
+    for (const member of members) {
+      const port = await this.#listen(member).catch((error: unknown) => {
+        const reason = `a space cannot open its port: ${errorText(error)}`;
+        throw new ZabraError(reason, "remove spaces that no test needs", { code: "FAILED", cause: error });
+      });
+      places.push(member.connectString.replace(/\d+$/, String(port)));
+    }
+    return places.join(",");
+  }
+
+  async #listen(member: EngineMember): Promise<number> {
+    const unwanted: Server[] = [];
+    try {
+      for (;;) {
+        const listener = createServer({ noDelay: true }, (socket) => this.#admit(member, socket));
+        // The server's own port decides whether the process stays alive.
+        listener.listen({ port: 0, host: listenHost(member.host) ?? undefined }).unref();
+        await once(listener, "listening");
+        // A connection that the system cannot accept is lost alone.
+        listener.on("error", () => undefined);
+        const port = portOf(listener);
+        (retired.has(port) ? unwanted : this.#listeners).push(listener);
+        if (!retired.has(port)) return port;
+      }
+    } finally {
+      for (const listener of unwanted) listener.close();
+    }
+  }
+
+  #admit(member: EngineMember, socket: Socket): void {
+    const remoteAddress = plainAddress(socket.remoteAddress);
+    if (remoteAddress === null) return void socket.destroy();
+    const origin = { remoteAddress, remotePort: socket.remotePort ?? 0, secure: false, authIds: [] };
+    member.admit({ socket, secure: false, origin }, this.#space);
+  }
+
+  /** Accepts no more clients. The connections stay. */
+  close(): void {
+    for (const listener of this.#listeners.splice(0)) {
+      retired.add(portOf(listener));
+      listener.close();
+    }
+    for (const oldest of retired) {
+      if (retired.size <= retiredMax) break;
+      retired.delete(oldest);
+    }
+  }
+}
+
+function portOf(listener: Server): number {
+  const address = listener.address();
+  return typeof address === "object" ? (address?.port ?? 0) : 0;
+}
