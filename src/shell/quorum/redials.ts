@@ -23,7 +23,7 @@ export class Redials {
     this.#timer ??= setInterval(() => {
       if (this.#isLooking()) this.#dialAll();
       else this.stop();
-    }, againMs);
+    }, againMs).unref();
   }
 
   stop(): void {

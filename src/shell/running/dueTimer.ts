@@ -79,7 +79,8 @@ export class DueTimer {
     this.#timerDueMs = this.#nextDueMs();
     const delayMs = Math.min(Math.max(1, this.#timerDueMs - this.#clock.monotonicMs), 60_000);
     const atMs = this.#clock.monotonicMs + delayMs;
-    this.#timer = setTimeout(() => this.#timeHasCome(atMs), delayMs);
+    // The ports decide whether the process stays alive.
+    this.#timer = setTimeout(() => this.#timeHasCome(atMs), delayMs).unref();
     this.#watch();
   }
 
