@@ -35,6 +35,11 @@ export interface Heard {
 
 export type Happening = Told & Heard;
 
+/** Whether a text is a zxid. */
+export function isZxid(text = ""): boolean {
+  return /^0x[0-7]?[\da-f]{1,15}$/.test(text);
+}
+
 /** Happenings that the page keeps. */
 const happeningsMax = 1000;
 /**
@@ -94,7 +99,7 @@ function pathsIn({ parts = [] }: TxnEvent): number {
 export function withoutPaths(happenings: readonly Happening[]): readonly Happening[] {
   return happenings.map((event) => {
     if (event.kind !== "txn") return event;
-    const { path: _, parts, ...rest } = event;
+    const { path: _, below: __, parts, ...rest } = event;
     return parts === undefined ? rest : { ...rest, parts: parts.map(({ type }) => ({ type })) };
   });
 }

@@ -1,10 +1,17 @@
 import { computed, effect, signal, type ReadonlySignal } from "@preact/signals";
-import type { Answer, FeedEvent, ServerEvent } from "../core/stats/feedForm.ts";
-import { feedLogin, hear, server, silentMsMax, type ShownServer } from "./pageFeed.ts";
+import { MemberFeed } from "./memberFeed.ts";
+import { hear, loginPart, ownFeed, provenLogin, server, type ShownServer } from "./pageFeed.ts";
 
-const retryMs = 1000;
+/** A member, and what it tells the page. */
+export interface FedMember {
+  readonly id: number;
+  readonly feed: MemberFeed;
+}
 
-const leaderNow = signal<ServerEvent | null>(null);
+const all = signal<readonly FedMember[]>([]);
+
+/** All members by id, the page's own among them. Empty until its server has said who they are. */
+export const feeds: ReadonlySignal<readonly FedMember[]> = all;
 
 /**
  * The ensemble as far as anybody can tell. A follower hears no acks but its own, and knows only the leader.
@@ -12,53 +19,42 @@ const leaderNow = signal<ServerEvent | null>(null);
  */
 export const ensemble: ReadonlySignal<ShownServer | null> = computed(() => {
   const own = server.value;
-  const leader = leaderNow.value;
-  // The last words of a leader say nothing of the present.
-  if (own === null || leader === null || leader.epoch !== own.epoch) return own;
-  if (own.role !== "follower" && own.role !== "observer") return own;
-  return { ...own, members: leader.members };
+  if (own?.role !== "follower" && own?.role !== "observer") return own;
+  // The last words of a former leader say nothing of the present.
+  const leader = all.value
+    .map(({ feed }) => feed.server.value)
+    .find((other) => other?.role === "leader" && other.epoch === own.epoch);
+  return { ...own, members: leader?.members ?? own.members };
 });
 
-const leaderUrl = computed(() => {
-  const now = server.value;
-  if (now === null || now.role === "leader") return null;
-  return now.members.find(({ role }) => role === "leader")?.consoleUrl ?? null;
+/** Ids and consoles as a text, which changes only with them. The page's own member has no URL here. */
+const places = computed(() => {
+  const { id: own, members = [] } = server.value ?? {};
+  const urls = new Map(members.map(({ id, consoleUrl = "" }) => [id, consoleUrl]));
+  return JSON.stringify(own === undefined ? [] : [...new Map<number, string | null>([...urls, [own, null]])]);
 });
 
 effect(() => {
-  const url = leaderUrl.value;
-  const login = feedLogin.value;
-  if (url === null || login === null) return undefined;
-  let timer: ReturnType<typeof setTimeout> | undefined;
-  let silence: ReturnType<typeof setTimeout> | undefined;
-  let socket: WebSocket;
-  let isOver = false;
-  const open = (): void => {
-    socket = new WebSocket(`${url.replace("http", "ws")}console/feed`);
-    socket.addEventListener("open", () => socket.send(JSON.stringify(login)));
-    socket.addEventListener("message", ({ data }: MessageEvent<string>) => {
-      if (isOver) return;
-      take(JSON.parse(data));
-      clearTimeout(silence);
-      silence = setTimeout(() => (leaderNow.value = null), silentMsMax);
-    });
-    socket.addEventListener("close", () => (timer = setTimeout(open, retryMs)));
-  };
-  open();
-  return () => {
-    isOver = true;
-    leaderNow.value = null;
-    socket.addEventListener("close", () => clearTimeout(timer));
-    socket.close();
-    clearTimeout(timer);
-    clearTimeout(silence);
-  };
+  const listed: [id: number, url: string | null][] = JSON.parse(places.value);
+  const login = loginPart(provenLogin.value);
+  const ends: (() => void)[] = [];
+  all.value = listed.map(([id, url]) => {
+    if (url === null) return { id, feed: ownFeed };
+    const feed = otherFeed();
+    if (url === "") feed.refusal.value = "zabra.consoles does not name the consoles of all members";
+    // The page's session has its logins at its own member alone, so it is a visitor at the others.
+    else ends.push(feed.open(`${url.replace("http", "ws")}console/feed`, () => ({ visit: true, ...login })));
+    return { id, feed };
+  });
+  return () => ends.forEach((end) => end());
 });
 
-/** Votes, roles and figures are those of the page's own server. */
-function take(message: Answer | readonly FeedEvent[]): void {
-  if ("answer" in message) return;
-  for (const event of message) if (event.kind === "server") leaderNow.value = event;
-  const txns = message.filter((event) => event.kind === "txn");
-  if (leaderNow.value !== null) hear(txns, leaderNow.value.members);
+/** All members tell the same transactions. The leader knows the most of them. */
+function otherFeed(): MemberFeed {
+  const feed = new MemberFeed((told) => {
+    const now = feed.server.peek();
+    const txns = told.filter(({ kind }) => kind === "txn");
+    if (now?.role === "leader") hear(txns, now.members);
+  });
+  return feed;
 }

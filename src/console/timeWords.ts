@@ -76,3 +76,16 @@ export function clockTime(at: number): string {
   const date = day.format(at);
   return date === day.format(Date.now()) ? clock.format(at) : `${date}, ${clock.format(at)}`;
 }
+
+/**
+ * Reads a time of day, which means the last time that a clock has shown it, or a date with its year. Returns
+ * ms since 1970, or null for another text.
+ */
+export function momentOf(text: string, nowMs: number): number | null {
+  const [, hour, minute, second = 0] = /^([01]?\d|2[0-3]):([0-5]\d)(?::([0-5]\d))?$/.exec(text) ?? [];
+  if (hour === undefined)
+    return /\d{4}.*\d:\d\d/.test(text) && Date.parse(text) >= 0 ? Date.parse(text) : null;
+  const date = new Date(nowMs);
+  date.setHours(Number(hour), Number(minute), Number(second), 0);
+  return date.getTime() > nowMs + 60 * secondMs ? date.setDate(date.getDate() - 1) : date.getTime();
+}

@@ -1,7 +1,9 @@
 import { useSignal } from "@preact/signals";
 import { useEffect } from "preact/hooks";
 import { errorText } from "../core/thrown.ts";
-import { ask, type Answers, type Question } from "./pageFeed.ts";
+import { feeds, type FedMember } from "./leaderFeed.ts";
+import type { Answers, MemberFeed, Question } from "./memberFeed.ts";
+import { ownFeed } from "./pageFeed.ts";
 import { login } from "./pageSession.ts";
 
 const retryMs = 1000;
@@ -21,38 +23,50 @@ export interface Asked<A> {
 const nothing = { answer: null, at: 0, error: null };
 
 /**
- * Asks the server while a component is shown, and again `everyMs`. A question that fails is asked again, too:
- * whatever was in its way may be over.
+ * Asks a server while a component is shown, and again `everyMs`. With Infinity it asks again only after the
+ * server was away. A question that fails is asked again, too: whatever was in its way may be over.
  */
 export function useAnswer<What extends keyof Answers>(
   what: What,
   question: Question<What>,
   everyMs: number,
+  feed = ownFeed,
 ): Asked<Answers[What]> {
-  const asked = useSignal<Asked<Answers[What]>>(nothing);
+  return useAnswers(what, question, everyMs, [{ id: 0, feed }])[0];
+}
+
+/** Does the same for several members, by default for all. */
+export function useAnswers<What extends keyof Answers>(
+  what: What,
+  question: Question<What>,
+  everyMs: number,
+  members = feeds.value,
+): readonly (Asked<Answers[What]> & FedMember)[] {
+  // What one reader may know is nothing for the next one.
+  const key = JSON.stringify([what, question, login.value]);
+  const asked = useSignal({ key, byFeed: new Map<MemberFeed, Asked<Answers[What]>>() });
+  const known = (feed: MemberFeed, now = asked.peek()): Asked<Answers[What]> =>
+    (now.key === key ? now.byFeed.get(feed) : undefined) ?? nothing;
+  const states = members.map(({ feed }) => [feed.meetings.value, feed.refusal.value, feed === ownFeed]);
   useEffect(() => {
     let isCurrent = true;
-    let isFirst = true;
-    let timer: ReturnType<typeof setTimeout> | undefined;
-    const read = async (): Promise<void> => {
-      const next = await ask(what, question).then(
+    const read = async (feed: MemberFeed, isFirst: boolean): Promise<void> => {
+      const next = await feed.ask(what, question).then(
         (answer) => ({ answer, at: Date.now(), error: null }),
-        (error: unknown) => ({ ...asked.peek(), error: errorText(error) }),
+        (error: unknown) => ({ ...known(feed), error: errorText(error) }),
       );
       if (!isCurrent) return;
       const hasFailed = next.error !== null;
-      if (!hasFailed || !isFirst) asked.value = next;
+      const byFeed = new Map(
+        members.map((each) => [each.feed, each.feed === feed ? next : known(each.feed)]),
+      );
+      if (!hasFailed || !isFirst) asked.value = { key, byFeed };
       const pauseMs = hasFailed ? Math.min(everyMs, isFirst ? firstRetryMs : retryMs) : everyMs;
-      isFirst = false;
-      timer = setTimeout(() => void read(), pauseMs);
+      if (pauseMs < Infinity) setTimeout(() => isCurrent && void read(feed, false), pauseMs);
     };
-    asked.value = nothing;
-    void read();
-    return () => {
-      isCurrent = false;
-      clearTimeout(timer);
-    };
-    // What one reader may know is nothing for the next one.
-  }, [what, JSON.stringify(question), login.value]);
-  return asked.value;
+    for (const { feed } of members)
+      if (feed === ownFeed || feed.meetings.peek() > 0 || feed.refusal.peek() !== null) void read(feed, true);
+    return () => void (isCurrent = false);
+  }, [key, JSON.stringify(states)]);
+  return members.map((member) => ({ ...member, ...known(member.feed, asked.value) }));
 }

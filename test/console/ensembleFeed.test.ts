@@ -108,6 +108,13 @@ describe("the feed of an ensemble", function () {
       ["looking", before.epoch, undefined],
     ]);
     expect(roles.every(({ isPast }) => isPast === true)).to.equal(true);
+    // What was written and measured before the outage is there, too.
+    const earlier = await visitor.ask({ what: "transactions", count: 1, until: `0x${zxid.toString(16)}` });
+    expect(earlier).to.have.nested.property("txns[0].path", "/a");
+    const kept = await visitor.ask({ what: "figures" });
+    expect("figures" in kept && kept.figures.some(({ writesPerSecond }) => writesPerSecond > 0)).to.equal(
+      true,
+    );
   });
 });
 

@@ -1,33 +1,48 @@
+import { joinFigures, spanOf } from "../../core/stats/joinFigures.ts";
 import type { Figure } from "../happenings.ts";
 
-/** A second of a chart. */
-export interface ChartRow {
-  /** Its place on the time axis, in seconds since 1970. */
-  readonly x: number;
-  /** Null where nothing was heard, so that no line leads across. */
-  readonly figure: Figure | null;
+/** The time axis of a chart. Times are in ms since 1970, by the clock of the page's own server. */
+export interface ChartAxis {
+  /** The end of the first slot. */
+  readonly start: number;
+  readonly stepMs: number;
+  readonly slots: number;
 }
 
-/** Figures come once a second. */
-const gapMs = 2500;
+/** Clocks that differ by less agree, and figures with less between them follow each other. */
+const slackMs = 1500;
+
+/** Returns the slot of a time, which may lie outside of the axis. */
+export function slotOf({ start, stepMs }: ChartAxis, at: number): number {
+  return Math.ceil((at - start) / stepMs);
+}
 
 /**
- * Places figures on the axis of a chart, the newest last. Their order is that in which they came, because a
- * server's clock may be set back.
+ * Places the figures of a member in the slots of an axis. A slot of which nothing is known is null, so that no
+ * line leads across. A member's clock may differ or be set back: then it counts when the page has heard them.
  *
- * @param now A time of the server, and when the page heard it.
+ * @param clockMs What the clock of the axis is ahead of the page's monotonic one.
  */
-export function chartRows(
-  figures: readonly Figure[],
-  now: { readonly at: number; readonly heardMs: number },
-): readonly ChartRow[] {
-  const place = (heardMs: number): number => (now.at - now.heardMs + heardMs) / 1000;
-  return figures.flatMap((figure, i) => {
-    const { heardMs } = figure;
-    const row = { x: place(heardMs), figure };
-    const before = i === 0 ? heardMs : figures[i - 1].heardMs;
-    return heardMs - before > gapMs ? [{ x: place((before + heardMs) / 2), figure: null }, row] : [row];
-  });
+export function chartRows(figures: readonly Figure[], axis: ChartAxis, clockMs: number): (Figure | null)[] {
+  const rows = new Array<Figure | null>(axis.slots).fill(null);
+  let before = -Infinity;
+  for (const figure of figures) {
+    const heard = figure.heardMs + clockMs;
+    const end = Math.abs(figure.at - heard) < slackMs ? figure.at : heard;
+    const begin = end - spanOf(figure);
+    const last = slotOf(axis, end);
+    const first = slotOf(axis, begin - before < slackMs ? before : begin) + 1;
+    for (let i = Math.max(0, Math.min(first, last)); i <= last && i < axis.slots; i++) {
+      const known = rows[i];
+      // Of a long rest, only a part lies in this slot.
+      rows[i] =
+        known === null
+          ? { ...figure, forMs: Math.min(spanOf(figure), axis.stepMs) }
+          : joinFigures(known, figure);
+    }
+    before = end;
+  }
+  return rows;
 }
 
 /** Returns the places of values without neighbours, which no line would show. */

@@ -1,53 +1,47 @@
-import { computed, useSignal, useSignalEffect, type ReadonlySignal } from "@preact/signals";
+import { useSignal } from "@preact/signals";
 import type { JSX } from "preact";
 import { useEffect, useRef } from "preact/hooks";
 import uPlot from "uplot";
-import type { FiguresEvent } from "../../core/stats/feedForm.ts";
-import { figures, server } from "../pageFeed.ts";
 import { textScale } from "../textScale.ts";
-import { chartRows, lonePlaces, type ChartRow } from "./chartRows.ts";
+import { shortMs } from "../timeWords.ts";
+import { lonePlaces, type ChartAxis } from "./chartRows.ts";
 
-/** A line of a chart. */
+/** A line of a chart. Values are null where nothing was measured. */
 export interface ChartLine {
   readonly title: string;
   /** A colour of the design, by the name of its property. */
   readonly colour: string;
-  /** Null where nothing was measured. */
-  readonly value: (figure: FiguresEvent) => number | null;
+  /** One for each slot of the axis. */
+  readonly values: (number | null)[];
+  /** That of the chosen moment, or of the present. */
+  readonly value: number | null;
 }
 
 interface TimeChartForm {
   readonly title: string;
+  /** Their values may change. Other lines need another chart. */
   readonly lines: readonly ChartLine[];
   /** Writes a value with its unit. */
   readonly text: (value: number) => string;
-  /** Where the scale ends if all values are smaller. */
-  readonly scaleMin: number;
+  readonly axis: ChartAxis;
+  /** The chosen moment, in ms since 1970. */
+  readonly moment: number | null;
+  readonly onChoose: (at: number) => void;
 }
 
-const secondsShown = 300;
-/** Figures come once a second. */
-const oldMs = 3000;
-
-/** Whether the last figures are no longer those of the present, as on a server without a leader. */
-export const isPast: ReadonlySignal<boolean> = computed(() => {
-  const told = server.value;
-  const last = figures.value.at(-1);
-  return told === null || last === undefined || told.role === "unknown" || told.at - last.at > oldMs;
-});
-
-/** Lines over the last five minutes. The legend shows the values at the pointer, or else the present ones. */
-export function TimeChart({ title, lines, text, scaleMin }: TimeChartForm): JSX.Element {
+/** Lines over time. The legend shows the values at the pointer, if there is one. A click chooses a moment. */
+export function TimeChart({ title, lines, text, axis, moment, onChoose }: TimeChartForm): JSX.Element {
   const place = useRef<HTMLDivElement>(null);
   const chart = useRef<uPlot | null>(null);
   const pointed = useSignal<number | null>(null);
   const scale = useSignal(textScale());
+  const timeOf = (slot: number): number => axis.start + slot * axis.stepMs;
   useEffect(() => {
     const { current } = place;
     if (current === null) return undefined;
     const drawn = new uPlot(
-      optionsOf({ lines, text, scaleMin }, (at) => (pointed.value = at)),
-      dataOf(lines, rowsNow()),
+      optionsOf({ lines, text }, (at) => (pointed.value = at)),
+      [[], ...lines.map(() => [])],
       current,
     );
     chart.current = drawn;
@@ -64,16 +58,13 @@ export function TimeChart({ title, lines, text, scaleMin }: TimeChartForm): JSX.
     };
     // A canvas keeps the size of its text.
   }, [scale.value]);
-  useSignalEffect(() => {
-    // The axis goes on without figures.
-    void server.value;
-    const data = dataOf(lines, rowsNow());
-    chart.current?.setData(data);
-  });
-  const rows = rowsNow();
-  // What was measured last is not how things are while nothing more comes.
-  const last = isPast.value ? undefined : rows.length - 1;
-  const figure = rows[pointed.value ?? last ?? -1]?.figure ?? undefined;
+  useEffect(() => {
+    const times = Array.from({ length: axis.slots }, (_, slot) => timeOf(slot) / 1000);
+    chart.current?.setData([times, ...lines.map(({ values }) => values)]);
+    const share = ((moment ?? -Infinity) - axis.start) / (timeOf(axis.slots - 1) - axis.start);
+    chart.current?.over.style.setProperty("--moment", share >= 0 && share <= 1 ? `${100 * share}%` : null);
+  }, [lines, scale.value]);
+  const slot = pointed.value;
   return (
     <figure class="chart">
       <figcaption>
@@ -85,12 +76,17 @@ export function TimeChart({ title, lines, text, scaleMin }: TimeChartForm): JSX.
                 <i style={{ background: `var(${line.colour})` }} />
                 {line.title}
               </dt>
-              <dd>{valueText(figure === undefined ? null : line.value(figure), text)}</dd>
+              <dd>{valueText(slot === null ? line.value : (line.values[slot] ?? null), text)}</dd>
             </div>
           ))}
         </dl>
       </figcaption>
-      <div ref={place} class="chart-place" aria-hidden="true" />
+      <div
+        ref={place}
+        class="chart-place"
+        aria-hidden="true"
+        onClick={() => slot !== null && onChoose(timeOf(slot))}
+      />
     </figure>
   );
 }
@@ -99,30 +95,17 @@ function valueText(value: number | null, text: (value: number) => string): strin
   return value === null ? "–" : text(value);
 }
 
-function rowsNow(): readonly ChartRow[] {
-  const last = figures.value.at(-1);
-  return last === undefined ? [] : chartRows(figures.value.slice(-secondsShown), last);
-}
-
-function dataOf(lines: readonly ChartLine[], rows: readonly ChartRow[]): uPlot.AlignedData {
-  const values = lines.map(({ value }) => rows.map(({ figure }) => (figure === null ? null : value(figure))));
-  return [rows.map(({ x }) => x), ...values];
-}
-
-/** The end of the time axis. It goes on while there are no figures, as in an outage. */
-function endOfAxis(max: number | null): number {
-  return Math.max(max ?? 0, (server.peek()?.at ?? Date.now()) / 1000);
-}
-
 const hourAndMinute = new Intl.DateTimeFormat("en", { hour: "2-digit", minute: "2-digit", hourCycle: "h23" });
 
 function optionsOf(
-  { lines, text, scaleMin }: Omit<TimeChartForm, "title">,
+  { lines, text }: Pick<TimeChartForm, "lines" | "text">,
   onPoint: (index: number | null) => void,
 ): uPlot.Options {
   const faint = (): string => resolvedColour("--text-faint");
   const grid = { stroke: () => resolvedColour("--line"), width: 1 };
   const scale = textScale();
+  // Where the scale ends if all values are smaller. Counts have whole numbers on it.
+  const scaleMin = text === shortMs ? 1 : 4;
   const axis = { stroke: faint, font: `${12 * scale}px system-ui, sans-serif`, ticks: { show: false } };
   return {
     width: 600,
@@ -130,7 +113,6 @@ function optionsOf(
     legend: { show: false },
     cursor: { y: false, drag: { x: false, y: false }, sync: { key: "charts" }, points: { size: 7 } },
     scales: {
-      x: { range: (_, __, max) => [endOfAxis(max) - secondsShown, endOfAxis(max)] },
       y: { range: (_, __, max) => [0, Math.max(max * 1.1, scaleMin)] },
     },
     axes: [
@@ -139,7 +121,7 @@ function optionsOf(
         grid: { show: false },
         size: 50 * scale,
         space: 80 * scale,
-        incrs: [60],
+        incrs: [60, 120, 300, 600, 1200, 1800, 3600],
         values: (_, splits) => splits.map((at) => hourAndMinute.format(at * 1000)),
       },
       {

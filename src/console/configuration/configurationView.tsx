@@ -41,7 +41,7 @@ export function ConfigurationView(): JSX.Element {
           {answer !== null && `; this is the configuration of ${clockTime(at)}`}
         </p>
       )}
-      <div class="scrolled">
+      <div class="scrolled" role="group" aria-label="Settings" tabIndex={0}>
         <table aria-label="Configuration" class="configuration">
           <thead>
             <tr>

@@ -1,27 +1,49 @@
-import { useComputed, useSignalEffect } from "@preact/signals";
+import { computed, useComputed, useSignal, useSignalEffect, type Signal } from "@preact/signals";
 import type { JSX } from "preact";
 import { useEffect, useMemo, useRef } from "preact/hooks";
 import { clockTime, agoWords } from "../timeWords.ts";
-import { ensemble } from "../leaderFeed.ts";
+import { isZxid } from "../happenings.ts";
+import { ensemble, feeds } from "../leaderFeed.ts";
 import { feedLogin, happenings, type ShownServer } from "../pageFeed.ts";
 import { route } from "../pageRoute.ts";
 import { login } from "../pageSession.ts";
-import { elections, storyTitles } from "./pastElections.ts";
+import { Restarts, Unasked } from "../memberNotes.tsx";
+import { LinkedWrite, type PastTxn } from "./linkedWrite.tsx";
+import { electionsOf, keyOf, linkedElection, listedElections, storyTitles } from "./pastElections.ts";
 import { MemberTable } from "./memberTable.tsx";
 import { isStill, Stage } from "./stage.tsx";
 import { StoryControls } from "./storyControls.tsx";
 import { isPast, StoryPlayer, type Told } from "./storyPlayer.ts";
+
+/** The elections of all members. */
+const elections = computed(() =>
+  feeds.value.flatMap(({ id, feed }) =>
+    electionsOf(feed.ballots.value, id, feed.server.peek()?.keptSince ?? 0),
+  ),
+);
+
+/** The election that the address names: `#/ensemble/election/2/1769868239000`. */
+const linked = computed(() => {
+  const [kind, member, at] = route.value.parts;
+  return kind === "election" ? linkedElection(elections.value, Number(member), Number(at)) : undefined;
+});
+
+/** The key of the story that the address names. */
+const chosen = computed(() => (linked.value === undefined ? route.value.parts[0] : keyOf(linked.value)));
 
 /** The members: a write or an election on the stage, and below it where each of them is. */
 export function EnsembleView(): JSX.Element | null {
   // A story may have paths that the next reader may not know.
   const player = useMemo(() => new StoryPlayer(isStill), [login.value]);
   useEffect(() => () => player.close(), [player]);
-  const chosen = useComputed(() => route.value.parts[0]);
+  const past = useSignal<PastTxn | null>(null);
   const titles = useComputed(() => {
     const txns = happenings.value.filter((event) => event.kind === "txn");
-    if (ensemble.value === null) return [];
-    return storyTitles(ensemble.value, txns, elections.value, chosen.value, feedLogin.value?.session);
+    const now = ensemble.value;
+    if (now === null) return [];
+    if (past.value !== null && !txns.some(({ zxid }) => zxid === past.value?.zxid)) txns.unshift(past.value);
+    const listed = listedElections(elections.value, now.id, linked.value);
+    return storyTitles(now, txns, listed, chosen.value, feedLogin.value?.session);
   });
   useSignalEffect(() => player.offer(titles.value));
   // A link from a znode or from the log names a transaction, of which the feed may tell a moment later.
@@ -38,6 +60,7 @@ export function EnsembleView(): JSX.Element | null {
   const index = player.index.value;
   return (
     <div class="page ensemble">
+      <LinkNote past={past} />
       <section class="ensemble-story" aria-label="What happens">
         <p class="ensemble-sentence" aria-live="polite">
           {told !== null && <time>{timeOf(told, now.at)}</time>}
@@ -55,6 +78,31 @@ export function EnsembleView(): JSX.Element | null {
         <StoryControls player={player} titles={titles} />
       </section>
       <MemberTable server={now} />
+    </div>
+  );
+}
+
+/** Fetches the write that the address names, and says why a story is not the one of the address. */
+function LinkNote({ past }: { readonly past: Signal<PastTxn | null> }): JSX.Element | null {
+  const [first, member, at] = route.value.parts;
+  if (first === undefined) return null;
+  if (first !== "election") {
+    const isHeard = happenings.value.some((event) => event.kind === "txn" && event.zxid === first);
+    return isHeard || !isZxid(first) ? null : <LinkedWrite key={first} zxid={first} found={past} />;
+  }
+  const self = linked.value?.self;
+  const named = feeds.value.filter(({ id }) => String(id) === member);
+  const isAwaited = named.some(({ feed }) => feed.meetings.value === 0 && feed.trouble.value === null);
+  if (String(self) === member || isAwaited) return null;
+  return (
+    <div class="ensemble-notes">
+      <p class="note warning">
+        {self === undefined
+          ? "No member that answers has kept this election."
+          : `Member ${member} does not tell this election. This is how member ${self} saw it.`}
+      </p>
+      <Unasked members={named} />
+      <Restarts after={Number(at)} members={named} />
     </div>
   );
 }

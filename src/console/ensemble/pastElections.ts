@@ -1,63 +1,78 @@
-import { effect, signal, type ReadonlySignal } from "@preact/signals";
-import type { RoleEvent, VoteEvent, ServerEvent, TxnEvent } from "../../core/stats/feedForm.ts";
-import type { Heard } from "../happenings.ts";
-import { happenings, server } from "../pageFeed.ts";
+import type { Member, ServerEvent, TxnEvent } from "../../core/stats/feedForm.ts";
+import type { Happening, Heard } from "../happenings.ts";
 import { isSearching, electionStory, type Election } from "./electionStory.ts";
 import type { StoryTitle } from "./scene.ts";
 import { txnTitle, writeStory } from "./writeStory.ts";
 
-/** Elections that the page keeps, and votes in each. An election of five members has some dozens. */
-const electionsMax = 10;
-const votesMax = 500;
+/** Members whose searches begin within this time take part in the same election. */
+const sameMs = 5000;
 
-type ElectionEvent = (VoteEvent | RoleEvent) & Heard;
-
-const all = signal<readonly Election[]>([]);
-
-/** The last elections that this server has taken part in, oldest first. */
-export const elections: ReadonlySignal<readonly Election[]> = all;
-
-/** Who led last, also while nobody leads. */
-let leader: number | null = null;
-let isOpen = false;
-const seen = new WeakSet<ElectionEvent>();
-
-effect(() => {
-  const now = server.value?.members.find(({ role }) => role === "leader");
-  // A message may tell of the new leader and of its election. The election comes first.
-  if (now !== undefined) queueMicrotask(() => (leader = now.id));
-});
-
-// Elections are rare. They would get lost among the transactions if only an open view kept them.
-effect(() => {
-  const events = happenings.value.filter((event) => event.kind === "vote" || event.kind === "role");
-  for (const event of events) {
-    if (seen.has(event)) continue;
-    seen.add(event);
-    take(event);
+/**
+ * Returns the elections in the votes and roles of member `self`, oldest first. One begins when the member
+ * looks for a leader. Others may look for the one that it follows.
+ *
+ * @param startAt When the member has started last. It knows nothing of the leader before.
+ */
+export function electionsOf(ballots: readonly Happening[], self: number, startAt: number): Election[] {
+  const all: Election[] = [];
+  let leader: number | null = null;
+  let events: Election["events"][number][] | null = null;
+  let lastAt = Infinity;
+  for (const event of ballots) {
+    if (event.kind !== "vote" && event.kind !== "role") continue;
+    const { at, heardMs } = event;
+    if (lastAt < startAt && at >= startAt) leader = events = null;
+    lastAt = at;
+    const isLooking =
+      event.kind === "vote" ? event.state === "looking" && event.from === self : isSearching(event.role);
+    if (events !== null) all[all.length - 1] = { ...all[all.length - 1], heardMs };
+    else if (isLooking) all.push({ at, heardMs, self, before: leader, events: (events = []) });
+    events?.push(event);
+    if (event.kind !== "role" || isLooking) continue;
+    events = null;
+    leader = event.leader ?? null;
   }
-});
+  return all;
+}
 
-/** An election begins when this server looks for a leader. Others may look for the one that it follows. */
-function take(event: ElectionEvent): void {
-  const self = server.peek()?.id ?? 0;
-  const { at, heardMs } = event;
-  const isLooking =
-    event.kind === "vote" ? event.state === "looking" && event.from === self : isSearching(event.role);
-  const before = all.peek();
-  const last = before.at(-1);
-  if (isOpen && last !== undefined)
-    all.value = [
-      ...before.slice(0, -1),
-      { ...last, heardMs, events: [...last.events, event].slice(-votesMax) },
-    ];
-  else if (isLooking) {
-    all.value = [...before, { at, heardMs, self, before: leader, events: [event] }].slice(-electionsMax);
-    isOpen = true;
+/** Returns the key of an election, which is also its address. */
+export function keyOf({ self, at }: Election): string {
+  return `election/${self}/${at}`;
+}
+
+/**
+ * Finds the election of an address: a member, and the time of one of its votes or roles. If that member does
+ * not tell it, another one may have taken part.
+ */
+export function linkedElection(all: readonly Election[], member: number, at: number): Election | undefined {
+  const isNear = ({ at: begin, events }: Election): boolean =>
+    at > begin - sameMs && at < (events.at(-1)?.at ?? begin) + sameMs;
+  return (
+    all.find(({ self, events }) => self === member && events.some((event) => event.at === at)) ??
+    all.find((each) => each.self !== member && isNear(each))
+  );
+}
+
+/** Returns each election once, as the page's own member has seen it if it was there. */
+export function listedElections(all: readonly Election[], own: number, linked?: Election): Election[] {
+  const listed = all.filter(({ self }) => self === own);
+  for (const each of all) {
+    const last = each.events.at(-1);
+    const isOver = last?.kind === "role" && !isSearching(last.role);
+    const isNew = isOver && !listed.some(({ at }) => Math.abs(at - each.at) < sameMs);
+    // The page's own member may tell of it in a moment, so it is not played as live.
+    if (each.self !== own && (each === linked || isNew)) listed.push({ ...each, heardMs: -Infinity });
   }
-  if (event.kind !== "role" || isLooking) return;
-  isOpen = false;
-  leader = event.leader ?? null;
+  return listed;
+}
+
+/** Returns the members as far as the steps of an earlier transaction tell of them. */
+export function membersThen({ steps }: TxnEvent, members: readonly Member[]): Member[] {
+  return members.map((member) =>
+    steps.length === 0
+      ? member
+      : { ...member, role: steps.some(({ id }) => id === member.id) ? "follower" : "unknown" },
+  );
 }
 
 /** Writes that a reader can choose from. */
@@ -82,12 +97,19 @@ export function storyTitles(
     title: txnTitle(txn),
     at: txn.at,
     heardMs: txn.heardMs,
-    tell: () => writeStory(txn, txn.members, txn.via ?? (txn.session === ownSession ? id : null), epoch ?? 0),
+    tell: () =>
+      writeStory(
+        txn,
+        txn.members,
+        txn.via ?? (txn.session === ownSession ? id : null),
+        epoch ?? 0,
+        txn.heardMs === -Infinity,
+      ),
   }));
   const ofElections = elections.map((election): StoryTitle => ({
-    key: `election ${election.at}`,
+    key: keyOf(election),
     kind: "election",
-    title: "election of a leader",
+    title: election.self === id ? "election of a leader" : `election, as member ${election.self} saw it`,
     at: election.at,
     heardMs: election.heardMs,
     tell: () => electionStory(election, members),

@@ -1,5 +1,6 @@
 import { useSignal, type ReadonlySignal } from "@preact/signals";
 import type { JSX } from "preact";
+import { hrefOf } from "../pageRoute.ts";
 import { clockTime, shortMs } from "../timeWords.ts";
 import type { Story, StoryTitle } from "./scene.ts";
 import type { StoryPlayer } from "./storyPlayer.ts";
@@ -58,6 +59,7 @@ export function StoryControls({ player, titles }: StoryControlsForm): JSX.Elemen
           <i class="ensemble-live" />
           Live
         </button>
+        {told !== null && <a href={hrefOf("ensemble", told.title.key.split("/"))}>Link</a>}
       </div>
     </div>
   );

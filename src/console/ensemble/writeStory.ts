@@ -28,15 +28,17 @@ export function txnTitle({ type, path }: Pick<TxnEvent, "type" | "path">): strin
 /**
  * Tells how a write has passed through the ensemble, as far as the server has heard it. `via` is the member
  * that has passed the request on, or null if only the leader knows it. `epochNow` is that of the server.
+ * `isPast`: the page has not seen who was there, so a member whose role is unknown may have been gone.
  */
 export function writeStory(
   txn: TxnEvent,
   members: readonly Member[],
   via: number | null,
   epochNow = 0,
+  isPast = false,
 ): Story {
   const isCutOff = !isCommitted(txn) && epochNow > Number(BigInt(txn.zxid) >> 32n);
-  const teller = new WriteTeller(txn, members, via);
+  const teller = new WriteTeller(txn, members, via, isPast);
   if (isCutOff) teller.cutOff();
   return {
     scenes: teller.scenes,
@@ -61,11 +63,11 @@ class WriteTeller {
   /** The member that the client speaks to, or null if nobody has told it. */
   readonly via: number | null;
 
-  constructor(txn: TxnEvent, members: readonly Member[], via: number | null) {
+  constructor(txn: TxnEvent, members: readonly Member[], via: number | null, isPast: boolean) {
     this.#txn = txn;
     this.#voters = votersOf(members);
     // An observer does not know which followers were there.
-    const isUnknown = ({ role }: Member): boolean => txn.steps.length === 0 && role === "unknown";
+    const isUnknown = ({ role }: Member): boolean => (isPast || txn.steps.length === 0) && role === "unknown";
     this.#present = members.filter((each) => each.role !== "gone" && !isUnknown(each)).map(({ id }) => id);
     for (const { id, role } of members) if (role === "gone") this.#marks.set(id, { isGone: true });
     for (const { id } of members.filter(isUnknown)) this.#marks.set(id, { isUnknown: true });

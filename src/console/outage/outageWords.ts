@@ -1,5 +1,5 @@
 import { clockTime, counted, lastingWords } from "../timeWords.ts";
-import type { LeaderSearch } from "../../core/stats/feedForm.ts";
+import type { LeaderSearch, Member } from "../../core/stats/feedForm.ts";
 
 /** An election takes less. Nobody has to read of it. */
 const electionMsMax = 1500;
@@ -25,6 +25,28 @@ export function searchWords(search: LeaderSearch, nowMs: number, hasObservers = 
     lasting: `No leader for ${lastingWords(forMs)}.`,
     rest: `${count}: ${outcome}.${[...voteless, ...silence].join("")}`,
   };
+}
+
+/**
+ * Says of an ensemble with a leader how many answer, and who does not. Null if all do, and if only the leader
+ * could tell.
+ */
+export function missingWords(members: readonly Member[], nowMs: number): string | null {
+  const missing = members.filter(({ role, silentMs }) =>
+    silentMs === undefined ? role === "gone" : silentMs > electionMsMax,
+  );
+  if (missing.length === 0 || members.some(({ role }) => role === "unknown")) return null;
+  const answering = members.length - missing.length;
+  const silent = missing.flatMap(({ id, silentMs }) =>
+    silentMs === undefined ? [] : { id, forMs: silentMs },
+  );
+  return [
+    `${answering} of ${members.length} members ${answering === 1 ? "answers" : "answer"} the leader.`,
+    ...groupedByTime(silent, nowMs).map(([since, ids]) => `${silentWords(ids)} since ${since}.`),
+    ...missing.flatMap(({ id, silentMs }) =>
+      silentMs === undefined ? `Member ${id} is not connected.` : [],
+    ),
+  ].join(" ");
 }
 
 /** Members that went at the same time share a sentence. */

@@ -100,6 +100,25 @@ export function found(list: SessionList, filter: string): Pick<SessionList, "row
   return { rows, matching: list.filter !== filter && knows(list, filter) ? rows.length : list.matching };
 }
 
+/**
+ * Joins the sessions that the page's own member knows with those that are connected to other members. Only
+ * the member with the connection knows its address, watches and latency.
+ */
+export function withOthers(
+  own: readonly SessionRow[],
+  others: readonly (readonly [member: number, rows: readonly SessionRow[]])[],
+): SessionRow[] {
+  const byId = new Map(own.map((row) => [row.id, row]));
+  for (const [via, rows] of others)
+    for (const row of rows) {
+      const known = byId.get(row.id);
+      // A session that has moved is still connected to its former member for a while.
+      if ((known?.connectedAt ?? 0) < (row.connectedAt ?? 0))
+        byId.set(row.id, { ...row, state: "away", via });
+    }
+  return [...byId.values()];
+}
+
 /** Reads page after page. Each list has all rows so far. */
 async function* pagesOf(
   ask: Asker,

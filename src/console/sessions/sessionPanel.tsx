@@ -3,15 +3,27 @@ import { useLayoutEffect, useRef } from "preact/hooks";
 import { clockTime, numberText, shortMs } from "../timeWords.ts";
 import type { SessionAnswer, SessionMoment } from "../../core/stats/feedForm.ts";
 import { nameText } from "../nameText.ts";
+import { ownFeed } from "../pageFeed.ts";
 import { hrefOf, hrefOfZnode } from "../pageRoute.ts";
-import { useAnswer } from "../useAnswer.ts";
+import { useAnswers } from "../useAnswer.ts";
 import { stateText } from "./sessionTable.tsx";
 
 const refreshMs = 1000;
 
 /** One session: what it holds, and what has happened to it. */
 export function SessionPanel({ id }: { readonly id: string }): JSX.Element {
-  const { answer, at, error } = useAnswer("session", { id }, refreshMs);
+  const all = useAnswers("session", { id }, refreshMs);
+  const own = all.find(({ feed }) => feed === ownFeed);
+  const fresh = all.filter(({ answer, error }) => answer !== null && error === null);
+  // The member with its connection knows the most, or else the one that had it.
+  const best =
+    fresh.find(({ answer }) => answer?.session.state === "connected") ??
+    fresh.find(({ answer }) => answer?.session.address !== undefined) ??
+    (own?.error === null ? own : (fresh[0] ?? own));
+  const { answer = null, at = 0, error = null } = best ?? {};
+  const moments = all.flatMap(({ id: member, answer: told }) =>
+    (told?.timeline ?? []).map((moment) => ({ ...moment, ...(all.length > 1 ? { member } : {}) })),
+  );
   const panel = useRef<HTMLElement>(null);
   useLayoutEffect(() => () => leave(panel.current, id), []);
   return (
@@ -30,9 +42,27 @@ export function SessionPanel({ id }: { readonly id: string }): JSX.Element {
           {answer !== null && `; this is from ${clockTime(at)}`}
         </p>
       )}
-      {answer !== null && <SessionFacts answer={answer} />}
+      {answer !== null && (
+        <SessionFacts
+          answer={{ ...answer, ephemeralPaths: own?.answer?.ephemeralPaths ?? answer.ephemeralPaths }}
+          via={best === own ? undefined : best?.id}
+          timeline={inOrder(moments)}
+        />
+      )}
     </aside>
   );
+}
+
+/** A moment, and in an ensemble the member that has noted it. */
+type MemberMoment = SessionMoment & { readonly member?: number };
+
+/** All members note the end of a session. Only the leader knows whether it has expired. */
+function inOrder(moments: readonly MemberMoment[]): MemberMoment[] {
+  const end =
+    moments.find(({ event }) => event === "expired") ?? moments.find(({ event }) => event === "closed");
+  return moments
+    .filter((moment) => moment === end || (moment.event !== "closed" && moment.event !== "expired"))
+    .toSorted((a, b) => a.at - b.at);
 }
 
 /** Gives the keyboard back to the session's row, if it is in the panel that goes. */
@@ -44,17 +74,26 @@ function leave(panel: HTMLElement | null, id: string): void {
     ?.focus({ preventScroll: true });
 }
 
-function SessionFacts({
-  answer: { session, timeline, notedSince, ephemeralPaths },
-}: {
+interface SessionFactsForm {
   readonly answer: SessionAnswer;
-}): JSX.Element {
+  /** The member that has answered, unless it is the page's own. */
+  readonly via: number | undefined;
+  readonly timeline: readonly MemberMoment[];
+}
+
+function SessionFacts({
+  answer: { session, notedSince, ephemeralPaths },
+  via,
+  timeline,
+}: SessionFactsForm): JSX.Element {
   const more = session.ephemerals - ephemeralPaths.length;
   return (
     <>
       <dl class="sessions-facts">
         <dt>State</dt>
-        <dd>{stateText(session)}</dd>
+        <dd>
+          {stateText(via !== undefined && session.state === "connected" ? { state: "away", via } : session)}
+        </dd>
         <dt>Client</dt>
         <dd>{session.address ?? "not known here"}</dd>
         <dt>Timeout</dt>
@@ -100,13 +139,16 @@ const momentWords: Readonly<Record<SessionMoment["event"], readonly [text: strin
   expired: ["expired", "bad"],
 };
 
-function Moment({ moment }: { readonly moment: SessionMoment }): JSX.Element {
+function Moment({ moment }: { readonly moment: MemberMoment }): JSX.Element {
   const [text, tone] = momentWords[moment.event];
   return (
     <li class={tone}>
       <time>{clockTime(moment.at)}</time>
       <div>
         {text} {moment.path !== undefined && <code>{nameText(moment.path)}</code>}
+        {moment.member !== undefined && moment.event !== "closed" && (
+          <span class="faint">{` (member ${moment.member})`}</span>
+        )}
         {moment.why !== undefined && <p>{moment.why}</p>}
       </div>
     </li>

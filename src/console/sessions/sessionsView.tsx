@@ -1,31 +1,56 @@
-import { useComputed, useSignal } from "@preact/signals";
+import { useSignal } from "@preact/signals";
 import type { JSX } from "preact";
 import { useEffect, useMemo } from "preact/hooks";
 import { clockTime, numberText, counted } from "../timeWords.ts";
-import { ask, server } from "../pageFeed.ts";
+import { feeds } from "../leaderFeed.ts";
+import { Unasked } from "../memberNotes.tsx";
+import { ownFeed } from "../pageFeed.ts";
 import { route } from "../pageRoute.ts";
 import { SessionPanel } from "./sessionPanel.tsx";
 import { SessionTable, sessionColumns, sorted } from "./sessionTable.tsx";
-import { found, SessionReader, sessionsMax, type SessionList } from "./sessionList.ts";
+import { found, SessionReader, sessionsMax, withOthers, type SessionList } from "./sessionList.ts";
 
-/** Who is connected. The address names the session whose timeline is shown. */
+/** Who is connected, to any member. The address names the session whose timeline is shown. */
 export function SessionsView(): JSX.Element {
-  const reader = useMemo(() => new SessionReader((question) => ask("sessions", question)), []);
   const filter = useSignal("");
   const order = useSignal({ column: sessionColumns[0], isDescending: false });
-  // Another server has other sessions.
-  const serverId = server.value?.id;
-  useEffect(() => {
-    reader.read(filter.peek().trim());
-    return () => reader.close();
-  }, [serverId]);
-  const list = useComputed(() => {
-    const { value: all } = reader.list;
-    return all === null ? null : { ...all, ...found(all, filter.value.trim()) };
-  });
-  const rows = useComputed(() =>
-    sorted(list.value?.rows ?? [], order.value.column, order.value.isDescending),
+  const text = filter.value.trim();
+  const readers = useMemo(
+    () =>
+      feeds.value.map(({ id, feed }) => {
+        const reader = new SessionReader((question) =>
+          feed.ask("sessions", { ...question, isHere: feed !== ownFeed }),
+        );
+        return { id, feed, reader };
+      }),
+    [feeds.value],
   );
+  useEffect(() => () => readers.forEach(({ reader }) => reader.close()), [readers]);
+  const heard = readers.filter(({ feed }) => feed.meetings.value > 0);
+  useEffect(() => heard.forEach(({ reader }) => reader.read(text)), [readers, text, heard.length]);
+  const members = readers.map(({ id, feed, reader }) => ({
+    id,
+    feed,
+    list: reader.list.value,
+    error: reader.error.value,
+  }));
+  const own = members.find(({ feed }) => feed === ownFeed);
+  const lists = members.map(({ feed, list, error }) => (feed === ownFeed || error === null ? list : null));
+  const list = useMemo(() => {
+    if (own === undefined || own.list === null) return null;
+    const here = found(own.list, text);
+    const others = lists.map(
+      (each, i) => [members[i].id, each === null || each === own.list ? [] : found(each, text).rows] as const,
+    );
+    const rows = sorted(withOthers(here.rows, others), order.value.column, order.value.isDescending);
+    const matching = Math.max(here.matching, rows.length);
+    return {
+      ...own.list,
+      rows: rows.slice(0, sessionsMax),
+      matching,
+      total: Math.max(matching, own.list.total),
+    };
+  }, [text, order.value, ...lists]);
   const chosen = route.value.parts[0];
   return (
     <div class="sessions">
@@ -36,16 +61,14 @@ export function SessionsView(): JSX.Element {
             aria-label="Filter"
             placeholder="Session or address"
             value={filter.value}
-            onInput={({ currentTarget: { value } }) => {
-              filter.value = value;
-              reader.read(value.trim());
-            }}
+            onInput={({ currentTarget }) => (filter.value = currentTarget.value)}
           />
           <p class="tools-note" role="status">
-            {noteOf(list.value, reader.error.value)}
+            {noteOf(list, own?.error ?? null)}
           </p>
         </div>
-        <SessionTable rows={rows.value} order={order} chosen={chosen} />
+        <Unasked members={members} />
+        <SessionTable rows={list?.rows ?? []} order={order} chosen={chosen} />
       </div>
       {chosen !== undefined && <SessionPanel key={chosen} id={chosen} />}
     </div>

@@ -19,7 +19,7 @@ export function matches(event: Happening, kind: HappeningKind, text: string): bo
   if (text === "") return true;
   if (event.kind === "vote") return event.zxid.includes(text);
   if (event.kind !== "txn") return false;
-  const paths = [event.path, ...(event.parts ?? []).map(({ path }) => path)];
+  const paths = [event.path, event.below, ...(event.parts ?? []).map(({ path }) => path)];
   return (
     event.zxid === text || event.session.includes(text) || paths.some((path) => path?.includes(text) === true)
   );

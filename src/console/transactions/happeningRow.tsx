@@ -25,15 +25,19 @@ export function HappeningRow({ event }: { readonly event: Happening }): JSX.Elem
           at={event.at}
           kind="role"
           text={`member ${event.id} is ${event.role}, epoch ${event.epoch}`}
+          href={hrefOf("ensemble", ["election", String(event.id), String(event.at)])}
         />
       );
     case "counted":
-      return <NoteRow at={event.at} text={`${numberText(event.txns)} more transactions, only counted`} />;
+      return (
+        <NoteRow at={event.at} text={`${numberText(event.txns)} more transactions, only counted`} hasLog />
+      );
     case "gap":
       return (
         <NoteRow
           at={event.at}
-          text={`This page heard nothing since ${clockTime(event.since)}, so writes of that time are missing here`}
+          text={`This page heard nothing since ${clockTime(event.since)}, so writes of that time may be missing here`}
+          hasLog
         />
       );
     case "missed":
@@ -46,11 +50,20 @@ export function HappeningRow({ event }: { readonly event: Happening }): JSX.Elem
   }
 }
 
-function NoteRow({ at, text }: { readonly at: number; readonly text: string }): JSX.Element {
+interface NoteRowForm {
+  readonly at: number;
+  readonly text: string;
+  /** Whether it stands for transactions that the log on disk may have. */
+  readonly hasLog?: boolean;
+}
+
+function NoteRow({ at, text, hasLog = false }: NoteRowForm): JSX.Element {
   return (
     <div class="transactions-row transactions-note">
       <time>{clockTime(at)}</time>
-      <span class="transactions-what">{text}</span>
+      <span class="transactions-what">
+        {hasLog ? <a href={hrefOf("transactions", [new Date(at).toISOString()])}>{text}</a> : text}
+      </span>
     </div>
   );
 }
@@ -59,15 +72,17 @@ interface ElectionRowForm {
   readonly at: number;
   readonly kind: "vote" | "role";
   readonly zxid?: string;
+  /** Where its election is told. */
+  readonly href?: string;
   readonly text: string;
 }
 
-function ElectionRow({ at, kind, zxid, text }: ElectionRowForm): JSX.Element {
+function ElectionRow({ at, kind, zxid, href, text }: ElectionRowForm): JSX.Element {
   return (
     <div class="transactions-row">
       <time>{clockTime(at)}</time>
       <span class="transactions-kind vote">{kind}</span>
-      <code>{zxid}</code>
+      {href === undefined ? <code>{zxid}</code> : <a href={href}>election</a>}
       <span class="transactions-what">{text}</span>
     </div>
   );
@@ -80,7 +95,8 @@ function voteText({ from, for: candidate, state }: VoteEvent): string {
     : `member ${from} says that member ${candidate} leads`;
 }
 
-function whatOf({ type, path, parts, session }: TxnEvent): string {
+function whatOf({ type, path, parts, below, session }: TxnEvent): string {
+  if (below !== undefined) return `below ${nameText(below)}`;
   if (type === "unknown") return "not committed, as far as this server has heard";
   const names = path === undefined ? parts?.map((part) => nameOf(part)) : [nameText(path)];
   return names?.join(", ") ?? `session ${session}`;
@@ -113,7 +129,9 @@ function TxnRow({ txn }: { readonly txn: TxnEvent }): JSX.Element {
             {step === "ack" && ` ${id}`}
           </span>
         ))}
-        {steps.length === 0 && <span class="faint">an observer knows no times</span>}
+        {steps.length === 0 && (
+          <span class="faint">{txn.isLogged ? "from the log on disk" : "an observer knows no times"}</span>
+        )}
         <span class="transactions-time">{commit === undefined ? "–" : shortMs(commit.afterMs)}</span>
       </span>
     </div>

@@ -1,87 +1,189 @@
-import { useComputed, useSignal } from "@preact/signals";
+import { useSignal, type Signal } from "@preact/signals";
 import type { JSX } from "preact";
-import { useEffect } from "preact/hooks";
+import { useEffect, useMemo } from "preact/hooks";
+import { formatHex } from "../../../protocol/longs.ts";
+import type { TransactionsAnswer } from "../../core/stats/feedForm.ts";
 import { numberText } from "../timeWords.ts";
 import type { Happening } from "../happenings.ts";
-import { figures, happenings } from "../pageFeed.ts";
+import { feeds } from "../leaderFeed.ts";
+import { Restarts, Unasked } from "../memberNotes.tsx";
+import { MomentField } from "../momentField.tsx";
+import { happenings, ownFeed } from "../pageFeed.ts";
+import { go, hrefOf, route } from "../pageRoute.ts";
 import { login } from "../pageSession.ts";
+import { useAnswer } from "../useAnswer.ts";
 import { happeningKinds, matches, type HappeningKind } from "./happeningFilter.ts";
 import { HappeningRow } from "./happeningRow.tsx";
+import { earlierRows, pageSize, placeOf, woven } from "./logRows.ts";
 
 /** Rows in the document. Older ones can be found by a filter. */
 const rowsMax = 200;
 /** Above this rate, a screen reader would never end. */
 const readableWritesPerSecond = 2;
 
-/** Votes, proposals, acks and commits as they come. */
+type Place = ReturnType<typeof placeOf>;
+
+/**
+ * Votes, proposals, acks and commits as they come, below the last ones before. An address with a zxid or a
+ * moment shows the transactions until then.
+ */
 export function TransactionsView(): JSX.Element {
   const text = useSignal("");
   const kind = useSignal<HappeningKind>("all");
   const held = useSignal<readonly Happening[] | null>(null);
+  const { parts } = route.value;
+  const place = useMemo(() => placeOf(parts), [parts]);
   // Another reader may not know all of it.
-  useEffect(() => void (held.value = null), [login.value]);
-  const all = held.value ?? happenings.value;
-  const rows = useComputed(() => {
-    const now = held.value ?? happenings.value;
-    return now.filter((event) => matches(event, kind.value, text.value.trim())).slice(-rowsMax);
-  });
+  useEffect(() => void (held.value = null), [login.value, place]);
+  // All members have the same transactions.
+  const other = feeds.value.find(({ feed }) => feed.trouble.value === null)?.feed;
+  const feed = ownFeed.trouble.value === null ? ownFeed : other;
+  const { answer, error } = useAnswer("transactions", { count: pageSize, ...place }, Infinity, feed);
+  const earlier = useMemo(() => earlierRows(answer?.txns ?? []), [answer]);
+  const all = held.value ?? rowsOf(earlier, place, kind.value === "votes");
+  const rows = all.filter((event) => matches(event, kind.value, text.value.trim())).slice(-rowsMax);
   const hidden = all.reduce((sum, event) => sum + (event.kind === "counted" ? event.txns : 0), 0);
-  const isBusy = (figures.value.at(-1)?.writesPerSecond ?? 0) > readableWritesPerSecond;
+  const rate = feeds.value.reduce(
+    (sum, each) => sum + (each.feed.figures.value.at(-1)?.writesPerSecond ?? 0),
+    0,
+  );
   return (
     <div class="transactions">
       <div class="tools">
-        <input
-          type="search"
-          aria-label="Filter"
-          placeholder="Path, session or zxid"
-          value={text.value}
-          onInput={({ currentTarget }) => (text.value = currentTarget.value)}
-        />
-        <select
-          aria-label="Kind"
-          value={kind.value}
-          onChange={({ currentTarget: { value } }) => {
-            for (const name of kindNames) if (name === value) kind.value = name;
-          }}
-        >
-          {kindNames.map((name) => (
-            <option key={name} value={name}>
-              {happeningKinds[name]}
-            </option>
-          ))}
-        </select>
-        <button
-          type="button"
-          aria-pressed={held.value !== null}
-          onClick={() => (held.value = held.value === null ? happenings.peek() : null)}
-        >
-          Pause
-        </button>
+        <FilterFields text={text} kind={kind} />
+        <MomentField at={place?.at ?? null} onChoose={(next) => go("transactions", next)} />
+        <Steps rows={place === null ? all.slice(-rowsMax) : earlier} place={place} />
+        {place === null && (
+          <button
+            type="button"
+            aria-pressed={held.value !== null}
+            onClick={() => (held.value = held.value === null ? all : null)}
+          >
+            Pause
+          </button>
+        )}
         <p class="tools-note">{hidden > 0 && `${numberText(hidden)} more were only counted`}</p>
       </div>
       <div
         class="transactions-log"
         role="log"
         aria-label="Transactions"
-        aria-live={isBusy ? "off" : "polite"}
+        aria-live={rate > readableWritesPerSecond || place !== null ? "off" : "polite"}
         tabIndex={0}
       >
         <div>
-          {rows.value.length === 0 && <p class="transactions-empty">{emptyText(all.length)}</p>}
-          {rows.value.map((event) => (
+          <Restarts after={all[0]?.at ?? place?.at ?? Infinity} />
+          {rows.length === 0 && answer !== null && (
+            <p class="transactions-empty">{emptyText(all.length, place)}</p>
+          )}
+          {rows.map((event) => (
             <HappeningRow key={keyOf(event)} event={event} />
           ))}
+          {error !== null && <p class="note warning">{`Earlier transactions are missing: ${error}.`}</p>}
+          {answer !== null && <LogNote answer={answer} place={place} />}
+          <Unasked />
         </div>
       </div>
     </div>
   );
 }
 
+/** Joins earlier transactions with the roles of all members, the own member's votes, and what happens now. */
+function rowsOf(earlier: readonly Happening[], place: Place, withAllVotes: boolean): readonly Happening[] {
+  const isFull = earlier.length >= pageSize;
+  const from = place?.after !== undefined || isFull ? (earlier[0]?.at ?? Infinity) : 0;
+  const isNewest = place === null || (place.after !== undefined && !isFull);
+  const until = isNewest ? Infinity : (place.at ?? earlier.at(-1)?.at ?? 0);
+  const ballots = feeds.value.flatMap(({ feed }) =>
+    feed.ballots.value.filter(
+      ({ kind, at }) => (kind === "role" || feed === ownFeed) && (at >= from || withAllVotes) && at <= until,
+    ),
+  );
+  if (place !== null) return woven(ballots, earlier);
+  const now = happenings.value.filter(({ kind }) => kind !== "vote" && kind !== "role");
+  // From the first one that the page has heard, it has counted those that it does not show.
+  const heard = now.filter((event) => event.kind === "txn").map(({ zxid }) => zxid);
+  const [seen, gap] = [new Set(heard), now.findLast((event) => event.kind === "gap")];
+  const isMissed = (event: Happening): boolean =>
+    event.kind === "txn" &&
+    gap !== undefined &&
+    event.at > gap.since &&
+    event.at < gap.at &&
+    !seen.has(event.zxid);
+  const first = earlier.findIndex(
+    (event) => event.kind === "txn" && heard.length > 0 && BigInt(event.zxid) >= BigInt(heard[0]),
+  );
+  const before = earlier.filter((event, i) => first === -1 || i < first || isMissed(event));
+  return woven(ballots, woven(before, now));
+}
+
+/** Leads to the transactions before and after some rows. */
+function Steps({ rows, place }: { readonly rows: readonly Happening[]; readonly place: Place }): JSX.Element {
+  const zxids = rows.flatMap((event) => (event.kind === "txn" ? event.zxid : []));
+  const before = zxids.length > 0 ? formatHex(BigInt(zxids[0]) - 1n) : (place?.after ?? "0x0");
+  const after = zxids.at(-1) ?? place?.after ?? place?.until ?? "0x0";
+  return (
+    <>
+      <a href={hrefOf("transactions", [before])}>Earlier</a>
+      {place !== null && <a href={hrefOf("transactions", ["after", after])}>Later</a>}
+      {place !== null && <a href={hrefOf("transactions")}>Now</a>}
+      {place?.at !== undefined && (
+        <a href={hrefOf("charts", ["all", "5m", new Date(place.at).toISOString()])}>Charts then</a>
+      )}
+    </>
+  );
+}
+
+function LogNote({
+  answer,
+  place,
+}: {
+  readonly answer: TransactionsAnswer;
+  readonly place: Place;
+}): JSX.Element | null {
+  if (answer.hasLog || (place === null && answer.txns.length === 0)) return null;
+  return <p class="note">This server has no log on disk. Of earlier transactions it keeps a sample.</p>;
+}
+
+interface FilterFieldsForm {
+  readonly text: Signal<string>;
+  readonly kind: Signal<HappeningKind>;
+}
+
+function FilterFields({ text, kind }: FilterFieldsForm): JSX.Element {
+  return (
+    <>
+      <input
+        type="search"
+        aria-label="Filter"
+        placeholder="Path, session or zxid"
+        value={text.value}
+        onInput={({ currentTarget }) => (text.value = currentTarget.value)}
+      />
+      <select
+        aria-label="Kind"
+        value={kind.value}
+        onChange={({ currentTarget: { value } }) => {
+          for (const name of kindNames) if (name === value) kind.value = name;
+        }}
+      >
+        {kindNames.map((name) => (
+          <option key={name} value={name}>
+            {happeningKinds[name]}
+          </option>
+        ))}
+      </select>
+    </>
+  );
+}
+
 const kindNames = Object.keys(happeningKinds).filter((name): name is HappeningKind => name in happeningKinds);
 
-function emptyText(total: number): string {
+function emptyText(total: number, place: Place): string {
   if (total > 0) return "Nothing matches the filter.";
-  return "Nothing has been written since this page is open. Change a znode, and its transaction appears here.";
+  if (place === null)
+    return "Nothing has been written yet. Change a znode, and its transaction appears here.";
+  return `The log of this member has no ${place.after === undefined ? "earlier" : "later"} transaction.`;
 }
 
 const keys = new WeakMap<Happening, number>();

@@ -1,3 +1,15 @@
+import type {
+  CountedEvent,
+  FiguresEvent,
+  MemberRole,
+  MissedEvent,
+  RoleEvent,
+  TxnEvent,
+  VoteEvent,
+} from "./happeningForm.ts";
+
+export type * from "./happeningForm.ts";
+
 /**
  * What passes between the console and its server over the WebSocket `/console/feed`, as JSON texts. The page
  * sends one `PageMessage` in each. The server sends an `Answer`, or, at most four times a second, a
@@ -39,7 +51,7 @@ export interface AdminLogin {
 }
 
 /** Questions. `ask` is a number that the page chooses and the answer repeats. */
-export type Ask = AskSessions | AskSession | AskWatchers | AskConfiguration;
+export type Ask = AskSessions | AskSession | AskWatchers | AskConfiguration | AskFigures | AskTransactions;
 
 /** Open sessions by id: those from number `from` on (0 is the first), `count` of them and never above 200. */
 export interface AskSessions {
@@ -49,6 +61,8 @@ export interface AskSessions {
   readonly count: number;
   /** A part of the id or of the address. Empty for all. */
   readonly filter: string;
+  /** Whether only those count that are connected to this server. */
+  readonly isHere?: boolean;
 }
 
 /** One session with its timeline. Also one of the last that have ended here. */
@@ -71,13 +85,51 @@ export interface AskConfiguration {
   readonly what: "configuration";
 }
 
+/** The figures of the last hour. A page may ask for them once a second. */
+export interface AskFigures {
+  readonly ask: number;
+  readonly what: "figures";
+}
+
+/**
+ * Transactions in a row, `count` of them and never above 100. They are the newest ones, unless one of
+ * `until`, `after` and `at` is there. A page has at most four such questions open.
+ */
+export interface AskTransactions {
+  readonly ask: number;
+  readonly what: "transactions";
+  readonly count: number;
+  /** The last ones up to this zxid. */
+  readonly until?: string;
+  /** The first ones after this zxid. */
+  readonly after?: string;
+  /** The last ones up to this time. */
+  readonly at?: number;
+}
+
 /** The answer to a question. `error` is a sentence for the reader. */
 export type Answer =
   | SessionsAnswer
   | SessionAnswer
   | WatchersAnswer
   | ConfigurationAnswer
+  | FiguresAnswer
+  | TransactionsAnswer
   | { readonly answer: number; readonly error: string };
+
+export interface FiguresAnswer {
+  readonly answer: number;
+  /** Oldest first. `agoMs` is the time since the end of each, which no change of a clock alters. */
+  readonly figures: readonly (FiguresEvent & { readonly agoMs: number })[];
+}
+
+export interface TransactionsAnswer {
+  readonly answer: number;
+  /** Oldest first. */
+  readonly txns: readonly TxnEvent[];
+  /** False if the server has no log on disk. The transactions are then the sample that it keeps in memory. */
+  readonly hasLog: boolean;
+}
 
 export interface SessionsAnswer {
   readonly answer: number;
@@ -210,6 +262,8 @@ export interface ServerEvent {
   readonly search?: LeaderSearch;
   /** What else is not as it should be, in words for people. */
   readonly concerns: readonly string[];
+  /** Since when it keeps figures, votes and the steps of transactions: its start. */
+  readonly keptSince?: number;
   /** Present if `zabra observe` runs this server. */
   readonly guest?: GuestProof;
 }
@@ -239,8 +293,6 @@ export interface LeaderSearch {
   readonly silent: readonly { readonly id: number; readonly forMs: number }[];
 }
 
-export type MemberRole = "leader" | "follower" | "observer" | "looking";
-
 /** A member as one of them sees it. The leader sees the whole, the others only themselves and the leader. */
 export interface Member {
   readonly id: number;
@@ -263,128 +315,4 @@ export interface Member {
   /** How far it is behind the leader, in transactions and in time. */
   readonly behindTxns?: number;
   readonly behindMs?: number;
-}
-
-/** A vote that this server has sent or heard. */
-export interface VoteEvent {
-  readonly kind: "vote";
-  readonly at: number;
-  /** Who votes, and for whom. `for` is null if the voter supports nobody yet. */
-  readonly from: number;
-  readonly for: number | null;
-  readonly round: number;
-  /** Epoch and last zxid of the candidate. */
-  readonly epoch: number;
-  readonly zxid: string;
-  /** What the voter is. One that is not `looking` tells the result of the last election. */
-  readonly state: MemberRole;
-  /** Present if it happened before the page began to look. */
-  readonly isPast?: true;
-}
-
-/** This server has a new role. */
-export interface RoleEvent {
-  readonly kind: "role";
-  readonly at: number;
-  readonly id: number;
-  readonly role: MemberRole | "standalone" | "read-only";
-  /** As it was then. */
-  readonly epoch: number;
-  /** Who led then. Missing if nobody did. */
-  readonly leader?: number;
-  /** Present if it happened before the page began to look. */
-  readonly isPast?: true;
-}
-
-/**
- * A transaction, once it is committed. If that takes over a second, it comes before, and again with the same
- * zxid when it is committed. At most 20 a second are shown.
- */
-export interface TxnEvent {
-  readonly kind: "txn";
-  /** When this server proposed it, or heard of it. */
-  readonly at: number;
-  readonly zxid: string;
-  readonly type: TxnType;
-  /** Missing if the page may not read it, or if there is none. */
-  readonly path?: string;
-  /** The operations of a `multi`, at most 10. */
-  readonly parts?: readonly { readonly type: TxnType; readonly path?: string }[];
-  readonly session: string;
-  /** The member whose client has asked for it. It knows that itself, and so does the leader. */
-  readonly via?: number;
-  /** Size of the transaction. */
-  readonly bytes: number;
-  /** Empty if this server is an observer, which hears of a transaction when all its steps are over. */
-  readonly steps: readonly TxnStep[];
-}
-
-/**
- * As in Apache's transaction log. `error` is a refused write, which has a zxid, too. `unknown` is one that is
- * not committed yet.
- */
-export type TxnType =
-  | "unknown"
-  | "create"
-  | "createContainer"
-  | "createTTL"
-  | "delete"
-  | "setData"
-  | "setACL"
-  | "check"
-  | "multi"
-  | "reconfig"
-  | "createSession"
-  | "closeSession"
-  | "error";
-
-/**
- * A step of a transaction, in the order of time. `proposal`: the leader `id` sends it to all. `ack`: member
- * `id` has it on its disk. `commit`: the leader `id` has a quorum of acks and lets all apply it.
- * A member hears only its own ack; the leader hears all.
- */
-export interface TxnStep {
-  readonly step: "proposal" | "ack" | "commit";
-  readonly id: number;
-  /** Since `at`, with fractions. */
-  readonly afterMs: number;
-}
-
-/** Transactions of the last second beyond those shown. */
-export interface CountedEvent {
-  readonly kind: "counted";
-  readonly at: number;
-  readonly txns: number;
-}
-
-/** Once a second. Rates and times are those of the last second; times are null if nothing was measured. */
-export interface FiguresEvent {
-  readonly kind: "figures";
-  readonly at: number;
-  readonly requestsPerSecond: number;
-  readonly readsPerSecond: number;
-  readonly writesPerSecond: number;
-  readonly latencyMs: Quantiles | null;
-  /** How long the log takes to become durable. */
-  readonly fsyncMs: Quantiles | null;
-  readonly sessions: number;
-  readonly connections: number;
-  readonly watches: number;
-  readonly znodes: number;
-  readonly dataBytes: number;
-  readonly outstanding: number;
-  readonly memoryBytes: number;
-}
-
-export interface Quantiles {
-  readonly p50: number;
-  readonly p99: number;
-  readonly max: number;
-}
-
-/** The page has read too slowly, so the server has left out events. */
-export interface MissedEvent {
-  readonly kind: "missed";
-  readonly at: number;
-  readonly events: number;
 }

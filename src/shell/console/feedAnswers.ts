@@ -1,8 +1,9 @@
 import { formatHex, parseHex } from "../../../protocol/longs.ts";
 import type {
   Answer,
-  Ask,
-  AskConfiguration,
+  AskSession,
+  AskSessions,
+  AskWatchers,
   ConfigurationAnswer,
   SessionMoment,
   SessionRow,
@@ -15,6 +16,7 @@ import { findKey } from "../config/findKey.ts";
 import type { ServerConfig } from "../config/serverConfig.ts";
 import type { PathAcls } from "./pathAcls.ts";
 import { heardMs, type SessionBook } from "./sessionBook.ts";
+import { learnerOf } from "./txnWatch.ts";
 
 const rowsMax = 200;
 const ephemeralsMax = 100;
@@ -27,6 +29,7 @@ const keptMax = 10_000;
 export interface FoundSessions {
   readonly core: ZooKeeperServer;
   readonly filter: string;
+  readonly isHere: boolean;
   readonly ids: readonly bigint[];
   readonly matching: number;
   readonly total: number;
@@ -49,7 +52,7 @@ export interface AnswerSource {
 }
 
 /** Answers a question whose form is checked, and that only a server with a role can answer. */
-export function answerTo(question: Exclude<Ask, AskConfiguration>, source: AnswerSource): Answer {
+export function answerTo(question: AskSessions | AskSession | AskWatchers, source: AnswerSource): Answer {
   const { ask: answer } = question;
   switch (question.what) {
     case "sessions":
@@ -72,29 +75,30 @@ export function answerTo(question: Exclude<Ask, AskConfiguration>, source: Answe
 }
 
 function listSessions(
-  { from, count, filter }: Extract<Ask, { readonly what: "sessions" }>,
+  { from, count, filter, isHere = false }: AskSessions,
   source: AnswerSource,
 ): { readonly matching: number; readonly total: number; readonly sessions: SessionRow[] } {
   const { core, search } = source;
   const end = from + Math.min(count, rowsMax);
-  const isNext = from > 0 && end <= keptMax && search.last?.core === core && search.last.filter === filter;
-  const found = isNext && search.last !== null ? search.last : findSessions(filter, core);
+  const { last } = search;
+  const isSame = last?.core === core && last.filter === filter && last.isHere === isHere;
+  const found = isSame && from > 0 && end <= keptMax ? last : findSessions(filter, isHere, core);
   // The page reads on from here. Only its first question looks at all sessions.
   search.last = { ...found, ids: found.ids.slice(0, keptMax) };
   const sessions = found.ids.slice(from, end).filter((id) => isOpen(id, core));
   return { matching: found.matching, total: found.total, sessions: sessions.map((id) => rowOf(id, source)) };
 }
 
-function findSessions(filter: string, core: ZooKeeperServer): FoundSessions {
+function findSessions(filter: string, isHere: boolean, core: ZooKeeperServer): FoundSessions {
   const connections = new Map<bigint, ClientConnection>();
   for (const connection of core.connections)
     if (connection.session !== null) connections.set(connection.sessionId, connection);
-  const all = Array.from(new Set([...core.timeouts.keys(), ...connections.keys()]));
+  const all = Array.from(new Set([...(isHere ? [] : core.timeouts.keys()), ...connections.keys()]));
   if (all.length <= sortedMax) all.sort((a, b) => (a < b ? -1 : 1));
   const matches = (id: bigint): boolean =>
     formatHex(id).includes(filter) || addressOf(connections.get(id))?.includes(filter) === true;
   const ids = filter === "" ? all : all.filter(matches);
-  return { core, filter, ids, matching: ids.length, total: all.length };
+  return { core, filter, isHere, ids, matching: ids.length, total: all.length };
 }
 
 function isOpen(id: bigint, { timeouts, sessions }: ZooKeeperServer): boolean {
@@ -141,12 +145,6 @@ function rowOf(id: bigint, { core, ownId, book }: AnswerSource): SessionRow {
     watches: watches.data.countOf(connection) + watches.child.countOf(connection),
     isOwn,
   };
-}
-
-/** Returns the member through which a session has spoken last. Null if it is this one, or if nobody knows. */
-export function learnerOf(sessionId: bigint, { sessions }: ZooKeeperServer): number | null {
-  const owner = sessions.get(sessionId)?.owner ?? null;
-  return owner !== null && "sid" in owner && typeof owner.sid === "bigint" ? Number(owner.sid) : null;
 }
 
 function oneSession(

@@ -5,6 +5,7 @@ import type {
   AccessEvent,
   Answer,
   Ask,
+  AskTransactions,
   FeedEvent,
   FeedLogin,
   PageMessage,
@@ -16,28 +17,40 @@ import { passwordFits } from "../../core/server/clients/connectFrames.ts";
 import { errorText } from "../../core/thrown.ts";
 import { noNode } from "../../core/tree/nodeRef.ts";
 import type { OperationsSource } from "../http/operationsSource.ts";
-import { clearTimeout, setTimeout, wallMs } from "../../node/realTime.ts";
+import { clearTimeout, setImmediate, setTimeout, steadyMs, wallMs } from "../../node/realTime.ts";
 import { answerTo, settingsOf, type AnswerSource } from "./feedAnswers.ts";
 import { readMessage } from "./feedQuestion.ts";
-import { aclsTo, type PathAcls } from "./pathAcls.ts";
+import type { FeedRecorder } from "./feedRecorder.ts";
+import type { LoggedTxn } from "./logPages.ts";
+import type { PastTxns } from "./pastTxns.ts";
+import { aclsTo, nearestAbove, type PathAcls } from "./pathAcls.ts";
 import type { SessionBook } from "./sessionBook.ts";
 import type { TxnPart, WatchedTxn } from "./txnWatch.ts";
 
 /** While more than this waits for a page, it gets no events. */
-const unreadBytesMax = 256 * 1024;
+const unreadBytesMax = 512 * 1024;
 /** How long a page may take to name its session. */
 const nameMsMax = 10_000;
 /** Questions that a page may ask in one second. */
 const questionsMax = 20;
+/** Questions for transactions that may be open, and transactions that get their paths in one turn. */
+const readingsMax = 4;
+const txnsPerTurn = 10;
+/** Only somebody whom no ACL stops can read a znode with this one. */
+const closedAcls: PathAcls = [[{ perms: 0, id: { scheme: "world", id: "anyone" } }]];
 /** Close codes of RFC 6455. */
 const refused = 1008;
 const failed = 1011;
 const tryLater = 1013;
 
+type ShownTxn = Omit<WatchedTxn, "startMs" | "isCommitted" | "isTold">;
+
 /** Who looks, and how the AdminServer judges a login. */
 export interface FeedHost {
   readonly source: OperationsSource;
   readonly book: SessionBook;
+  readonly recorder: FeedRecorder;
+  readonly past: PastTxns;
   /** Whether no login is needed. */
   readonly isFree: boolean;
   /** Resolves with the reason why a login does not hold, or null. */
@@ -59,6 +72,8 @@ export class FeedPage {
   #login: AccessEvent["login"];
   #missed = 0;
   #questions = 0;
+  #hasGotFigures = false;
+  #readings = 0;
   readonly #search: AnswerSource["search"] = { last: null };
 
   constructor(web: WebSocket, host: FeedHost) {
@@ -93,7 +108,9 @@ export class FeedPage {
     // Answers cannot be left out, as events are.
     if (this.#web.bufferedAmount > unreadBytesMax) return this.#web.close(tryLater, "the page does not read");
     if ("login" in message) return this.#logIn(message.login);
-    this.#send(this.#answer(message));
+    const error = this.#refusalOf(message);
+    if (error !== null) return this.#send({ answer: message.ask, error });
+    this.#send(message.what === "transactions" ? await this.#earlier(message) : this.#answer(message));
   }
 
   /** Returns the id of a session that is open here, or may be: without a role, a server does not know. */
@@ -125,13 +142,42 @@ export class FeedPage {
     this.#send([{ kind: "access", login: this.#login, ...(error === null ? {} : { error }) }]);
   }
 
-  #answer(question: Ask): Answer {
+  #refusalOf({ what }: Ask): string | null {
+    if (this.#login === "needed" && what !== "watchers" && what !== "figures")
+      return "log in at the AdminServer first";
+    const isTooMany =
+      ++this.#questions > questionsMax ||
+      (what === "figures" && this.#hasGotFigures) ||
+      (what === "transactions" && this.#readings >= readingsMax);
+    return isTooMany ? "that were too many questions; ask again" : null;
+  }
+
+  async #earlier(question: AskTransactions): Promise<Answer> {
+    const { past } = this.#host;
+    this.#readings++;
+    try {
+      const txns: TxnEvent[] = [];
+      for (const txn of await past.read(question, () => this.#web.readyState === this.#web.OPEN)) {
+        if (txns.length % txnsPerTurn === 0) await new Promise((done) => setImmediate(done));
+        this.#renewIds();
+        txns.push("steps" in txn ? this.#shown(txn) : this.#shownOfLog(txn));
+      }
+      return { answer: question.ask, txns, hasLog: past.hasLog };
+    } catch (error) {
+      return { answer: question.ask, error: `the log on disk cannot be read: ${errorText(error)}` };
+    } finally {
+      this.#readings--;
+    }
+  }
+
+  #answer(question: Exclude<Ask, AskTransactions>): Answer {
     const { ask: answer } = question;
-    const { source, book } = this.#host;
+    const { source, book, recorder } = this.#host;
     const { core } = source.machines;
-    if (this.#login === "needed" && question.what !== "watchers")
-      return { answer, error: "log in at the AdminServer first" };
-    if (++this.#questions > questionsMax) return { answer, error: "that were too many questions; ask again" };
+    if (question.what === "figures") {
+      this.#hasGotFigures = true;
+      return { answer, figures: recorder.hour.figures(steadyMs()) };
+    }
     if (question.what === "configuration") return { answer, settings: settingsOf(source.config) };
     if (core === null) return { answer, error: "this server looks for a leader; ask again" };
     source.clock.enter();
@@ -143,8 +189,13 @@ export class FeedPage {
       ownId: this.#sessionId,
       seesSessions: this.#login !== "needed",
       knew: (path, acls) => this.#mayKnow(path, acls),
-      mayRead: (path) => core.tree.find(path) !== noNode && this.#mayKnow(path, aclsTo(core.tree, path)),
+      mayRead: (path) => this.#mayRead(path),
     });
+  }
+
+  #mayRead(path: string): boolean {
+    const { tree } = this.#host.recorder.znodes ?? {};
+    return tree !== undefined && tree.find(path) !== noNode && this.#mayKnow(path, aclsTo(tree, path));
   }
 
   /**
@@ -152,12 +203,12 @@ export class FeedPage {
    * something happened there, and it must be now: what was open then may keep a secret since.
    */
   #mayKnow(path: string, then: PathAcls | null): boolean {
-    const { core } = this.#host.source.machines;
-    if (core === null || then === null) return false;
-    const { access } = core.options;
+    const { znodes } = this.#host.recorder;
+    if (znodes === null || then === null) return false;
+    const { tree, access } = znodes;
     const allows = (acls: PathAcls): boolean =>
       acls.every((acl) => access.allows(acl, Perms.READ, this.#ids));
-    return allows(then) && allows(aclsTo(core.tree, path) ?? then);
+    return allows(then) && allows(aclsTo(tree, path) ?? then);
   }
 
   /** The session may have logged in since the last time. Returns false if it has ended. */
@@ -173,6 +224,7 @@ export class FeedPage {
   /** Begins another second. */
   secondBegins(): void {
     this.#questions = 0;
+    this.#hasGotFigures = false;
   }
 
   /** Sends what has happened, without the paths that the page may not read. */
@@ -190,7 +242,7 @@ export class FeedPage {
     this.#send(all);
   }
 
-  #shown({ zxid, at, type, parts, session, via, bytes, steps }: WatchedTxn): TxnEvent {
+  #shown({ zxid, at, type, parts, session, via, bytes, steps }: ShownTxn): TxnEvent {
     const pathOf = ({ path, acls }: TxnPart): { path?: string } =>
       path !== null && this.#mayKnow(path, acls) ? { path } : {};
     const isMulti = type === "multi";
@@ -204,8 +256,23 @@ export class FeedPage {
       session: formatHex(session),
       ...(via === null ? {} : { via }),
       bytes,
-      steps,
+      // The times of an observer are those of one packet on its way through it.
+      steps: this.#host.source.machines.peer?.isParticipant === false ? [] : steps,
     };
+  }
+
+  /** The log does not tell who could read a znode then. So the page learns what it could find by itself now. */
+  #shownOfLog({ parts, ...txn }: LoggedTxn): TxnEvent {
+    const { tree } = this.#host.recorder.znodes ?? {};
+    const known = parts.map(({ type, path }) => {
+      const acls =
+        path === null || tree === undefined || tree.find(path) === noNode ? null : aclsTo(tree, path);
+      return { type, path, acls: acls ?? closedAcls };
+    });
+    const shown = this.#shown({ ...txn, parts: known, via: null, steps: [] });
+    const path = txn.type === "multi" || shown.path !== undefined ? null : (parts[0]?.path ?? null);
+    const below = path === null || tree === undefined ? "" : nearestAbove(tree, path);
+    return { ...shown, isLogged: true, ...(below !== "" && this.#mayRead(below) ? { below } : {}) };
   }
 
   #send(message: Answer | readonly FeedEvent[]): void {

@@ -1,3 +1,4 @@
+import { parseHex } from "../../../protocol/longs.ts";
 import type { Ask, PageMessage } from "../../core/stats/feedForm.ts";
 
 /** Longest text in a message. Paths of znodes may be long. */
@@ -36,10 +37,20 @@ function readQuestion(
     const value = of(name);
     return typeof value === "number" && Number.isSafeInteger(value) && value >= 0 ? value : null;
   };
-  if (what === "configuration") return { ask, what };
+  if (what === "configuration" || what === "figures") return { ask, what };
+  if (what === "transactions") {
+    const [count, at] = [whole("count"), whole("at")];
+    const [place, ...others] = ["until", "after", "at"].filter((name) => of(name) !== undefined);
+    if (count === null || others.length > 0) return null;
+    if (place === undefined) return { ask, what, count };
+    if (place === "at") return at === null ? null : { ask, what, count, at };
+    const zxid = textOf(place);
+    return zxid === null || parseHex(zxid) === null ? null : { ask, what, count, [place]: zxid };
+  }
   if (what === "sessions") {
     const [from, count, filter] = [whole("from"), whole("count"), textOf("filter")];
-    return from === null || count === null || filter === null ? null : { ask, what, from, count, filter };
+    if (from === null || count === null || filter === null) return null;
+    return { ask, what, from, count, filter, isHere: of("isHere") === true };
   }
   const [id, path] = [textOf("id"), textOf("path")];
   if (what === "session" && id !== null) return { ask, what, id };

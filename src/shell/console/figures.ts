@@ -16,43 +16,72 @@ interface Counts {
   readonly writes: number;
 }
 
-/** Turns the counters of a server into figures for each second. */
-export class Figures {
-  #before: Counts | null;
+/** How long requests and the log have taken. */
+type Times = Pick<FiguresEvent, "latencyMs" | "fsyncMs">;
 
-  constructor(core: ZooKeeperServer | null) {
-    this.#before = core === null ? null : countsOf(core);
+/** Up to this time, figures count as those of one second. */
+const secondMsMax = 1500;
+
+/** Turns the counters of a server in one role into figures for each second. */
+export class Figures {
+  readonly #core: ZooKeeperServer;
+  #before: Counts;
+  #held: ReturnType<typeof heldBy>;
+
+  constructor(core: ZooKeeperServer) {
+    this.#core = core;
+    this.#before = countsOf(core);
+    this.#held = heldBy(core);
   }
 
-  /** Returns the figures since the last call. Null if there is nothing to compare with. */
-  next(
-    core: ZooKeeperServer,
-    times: { readonly latencyMs: Quantiles | null; readonly fsyncMs: Quantiles | null },
-  ): FiguresEvent | null {
+  /**
+   * Returns the figures since the last call.
+   *
+   * @param hasEnded Whether the role has ended. It has closed its connections then, which it had until now.
+   */
+  next(times: Times, hasEnded: boolean): FiguresEvent {
+    if (!hasEnded) this.#held = heldBy(this.#core);
+    return this.#until(countsOf(this.#core), times);
+  }
+
+  /** Returns the figures of a time without requests that ends now. What was counted belongs to the next. */
+  quiet(): FiguresEvent {
+    return this.#until({ ...this.#before, atMs: steadyMs() }, { latencyMs: null, fsyncMs: null });
+  }
+
+  #until(now: Counts, times: Times): FiguresEvent {
     const before = this.#before;
-    const now = countsOf(core);
     this.#before = now;
-    if (before === null || now.atMs <= before.atMs) return null;
+    // A part of a second would make a high rate of few requests.
+    const forMs = Math.max(1000, Math.round(now.atMs - before.atMs));
     // The counters may have been reset.
     const rate = (count: (of: Counts) => number): number =>
-      Math.max(0, Math.round(((count(now) - count(before)) * 1000) / (now.atMs - before.atMs)));
+      Math.max(0, Math.round(((count(now) - count(before)) * 1000) / forMs));
     return {
       kind: "figures",
       at: wallMs(),
+      ...(forMs > secondMsMax ? { forMs } : {}),
       requestsPerSecond: rate(({ reads, writes }) => reads + writes),
       readsPerSecond: rate(({ reads }) => reads),
       writesPerSecond: rate(({ writes }) => writes),
-      latencyMs: times.latencyMs,
-      fsyncMs: times.fsyncMs,
-      sessions: Math.max(core.timeouts.size, core.sessions.count),
-      connections: core.connections.size,
-      watches: core.watches.watchCount,
-      znodes: core.tree.nodeCount,
-      dataBytes: core.tree.approximateDataSize,
-      outstanding: core.outstanding.inProcess,
-      memoryBytes: process.memoryUsage.rss(),
+      ...times,
+      ...this.#held,
     };
   }
+}
+
+function heldBy(
+  core: ZooKeeperServer,
+): Omit<FiguresEvent, keyof Times | "kind" | "at" | `${string}PerSecond`> {
+  return {
+    sessions: Math.max(core.timeouts.size, core.sessions.count),
+    connections: core.connections.size,
+    watches: core.watches.watchCount,
+    znodes: core.tree.nodeCount,
+    dataBytes: core.tree.approximateDataSize,
+    outstanding: core.outstanding.inProcess,
+    memoryBytes: process.memoryUsage.rss(),
+  };
 }
 
 function countsOf({ metrics }: ZooKeeperServer): Counts {
@@ -86,13 +115,18 @@ export class TimeSample {
     if (place < keptMax) this.#times[place] = { ms, count };
   }
 
+  /** Takes a time that counts for the slowest alone, because it was not chosen by chance. */
+  reach(ms: number): void {
+    if (ms > this.#maxMs) this.#maxMs = ms;
+  }
+
   /** Returns the quantiles, and starts again without values. Null if there was nothing to measure. */
   take(): Quantiles | null {
     const sorted = this.#times.toSorted((a, b) => a.ms - b.ms);
     const max = this.#maxMs;
     this.#times = [];
     this.#seen = this.#maxMs = 0;
-    if (sorted.length === 0) return null;
+    if (sorted.length === 0 && max === 0) return null;
     const total = sorted.reduce((sum, { count }) => sum + count, 0);
     const at = (share: number): number => {
       let left = share * total;

@@ -4,7 +4,7 @@ import { noNode } from "../../core/tree/nodeRef.ts";
 import type { Tree } from "../../core/tree/tree.ts";
 
 /** Clients may write and watch texts of a megabyte. A console learns of no longer path. */
-const pathUnitsMax = 1000;
+export const pathUnitsMax = 1000;
 
 /**
  * Who may know a path. Each of these ACLs has to let a reader read: that of the znode, and those above it,
@@ -31,6 +31,16 @@ function aclsAbove(tree: Tree, path: string): PathAcls {
     acls = joined(acls, tree.acl(node));
   }
   return acls;
+}
+
+/** Returns the nearest znode above a path that is there. Empty if that is the root. */
+export function nearestAbove(tree: Tree, path: string): string {
+  let found = "";
+  for (let end = path.indexOf("/", 1); end > 0; end = path.indexOf("/", end + 1)) {
+    if (tree.find(path.slice(0, end)) === noNode) break;
+    found = path.slice(0, end);
+  }
+  return found;
 }
 
 function joined(acls: PathAcls, acl: readonly ACL[]): PathAcls {

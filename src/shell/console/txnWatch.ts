@@ -5,14 +5,14 @@ import type { CommittedTxn, TxnTap } from "../../core/server/telemetry/taps.ts";
 import type { ZooKeeperServer } from "../../core/server/zooKeeperServer.ts";
 import type { TxnOp } from "../../core/writes/txnOp.ts";
 import { steadyMs, wallMs } from "../../node/realTime.ts";
-import { learnerOf } from "./feedAnswers.ts";
+import type { ServerClock } from "../time/serverClock.ts";
 import { PathAclReader, type PathAcls } from "./pathAcls.ts";
 import { TimeSample } from "./figures.ts";
 
 /** Transactions that are shown in a second. The others are counted. */
 const shownMax = 20;
 /** Operations of a multi that are shown. */
-const partsMax = 10;
+export const partsMax = 10;
 /** A transaction that takes longer is shown before it is committed. */
 const patienceMs = 1000;
 /** Least age of a transaction that is shown. */
@@ -46,6 +46,9 @@ export interface WatchedTxn {
   isTold: boolean;
 }
 
+/** The clock that stands still while the core handles one input. */
+type WatchClock = Pick<ServerClock, "exactMs" | "monotonicMs">;
+
 const typeByCode = new Map<number, TxnType>([
   [OpCode.create, "create"],
   [OpCode.create2, "create"],
@@ -62,17 +65,38 @@ const typeByCode = new Map<number, TxnType>([
   [OpCode.closeSession, "closeSession"],
 ]);
 
+/** Returns the name of a type in the header of a transaction. */
+export function txnTypeOf(code: number): TxnType {
+  return typeByCode.get(code) ?? "error";
+}
+
+/** Returns the member through which a session has spoken last. Null if it is this one, or if nobody knows. */
+export function learnerOf(sessionId: bigint, { sessions }: ZooKeeperServer): number | null {
+  const owner = sessions.get(sessionId)?.owner ?? null;
+  return owner !== null && "sid" in owner && typeof owner.sid === "bigint" ? Number(owner.sid) : null;
+}
+
 /**
  * Follows some transactions from the proposal to the commit, and counts the others. It also measures how long
- * writes take.
+ * writes take. It hears of each write, so one that it does not follow costs some comparisons and no object.
  */
 export class TxnWatch implements TxnTap {
   readonly #core: () => ZooKeeperServer | null;
   readonly #ownId: number;
   readonly #leaderId: () => number;
   readonly #acls: PathAclReader;
+  readonly #clock: WatchClock;
+  readonly #ownSid: bigint;
   /** By zxid, oldest first. */
   readonly #followed = new Map<bigint, WatchedTxn>();
+  /** Number of those that are not committed. */
+  #openCount = 0;
+  /** Who has acknowledged all of them. */
+  readonly #upToDate = new Set<bigint | null>();
+  /** One transaction on its way to the own disk, so that no long wait for the disk passes unseen. */
+  #probeZxid: bigint | null = null;
+  #probeMs = 0;
+  #slowestMs = 0;
   #done: WatchedTxn[] = [];
   /** Those whose commit this server will not see. */
   #cutOff: WatchedTxn[] = [];
@@ -89,16 +113,37 @@ export class TxnWatch implements TxnTap {
    * @param core The server in its present role.
    * @param leaderId Returns the id of the leader that proposes and commits.
    */
-  constructor(core: () => ZooKeeperServer | null, ownId: number, leaderId: () => number) {
+  constructor(core: () => ZooKeeperServer | null, ownId: number, leaderId: () => number, clock: WatchClock) {
+    this.#clock = clock;
+    this.#ownSid = BigInt(ownId);
     this.#core = core;
     this.#acls = new PathAclReader(core);
     this.#ownId = ownId;
     this.#leaderId = leaderId;
   }
 
+  /** Whether anything was written in this second, or is still followed. */
+  get isBusy(): boolean {
+    return this.#committedThisSecond > 0 || this.#followed.size > 0;
+  }
+
+  /** Those that are committed, and that `take` has not returned yet. */
+  get done(): readonly WatchedTxn[] {
+    return this.#done;
+  }
+
   proposed(zxid: bigint, bytes: number): void {
-    if (this.#shownThisSecond >= shownMax || this.#followed.size >= followedMax) return;
+    if (this.#probeZxid === null) {
+      this.#probeZxid = zxid;
+      this.#probeMs = this.#clock.exactMs;
+    }
+    if (this.#shownThisSecond < shownMax && this.#followed.size < followedMax) this.#follow(zxid, bytes);
+  }
+
+  #follow(zxid: bigint, bytes: number): void {
     this.#shownThisSecond++;
+    this.#openCount++;
+    this.#upToDate.clear();
     this.#followed.set(zxid, {
       zxid,
       at: wallMs(),
@@ -115,7 +160,14 @@ export class TxnWatch implements TxnTap {
   }
 
   acked(sid: bigint | null, zxid: bigint): void {
-    if (this.#followed.size === 0) return;
+    if (this.#probeZxid !== null && (sid === null || sid === this.#ownSid) && zxid >= this.#probeZxid) {
+      this.#syncs.reach(this.#clock.exactMs - this.#probeMs);
+      this.#probeZxid = null;
+    }
+    if (this.#followed.size > 0 && !this.#upToDate.has(sid)) this.#noteAck(sid, zxid);
+  }
+
+  #noteAck(sid: bigint | null, zxid: bigint): void {
     const id = sid === null ? this.#ownId : Number(sid);
     for (const txn of this.#followed.values()) {
       if (txn.zxid > zxid) return;
@@ -124,30 +176,38 @@ export class TxnWatch implements TxnTap {
       txn.steps.push({ step: "ack", id, afterMs });
       if (id === this.#ownId) this.#syncs.add(afterMs);
     }
+    this.#upToDate.add(sid);
   }
 
   deleted(path: string, acl: readonly ACL[]): void {
-    if (this.#followed.size > 0 && this.#deleted.size < followedMax)
+    if (this.#openCount > 0 && this.#deleted.size < followedMax)
       this.#deleted.set(path, this.#acls.read(path, acl));
   }
 
-  committed({ zxid, clientId, op, connection, receivedMs }: CommittedTxn): void {
+  committed(txn: CommittedTxn): void {
     this.#committedThisSecond++;
-    if (connection !== null) this.#ownThisSecond++;
+    if (txn.connection !== null) {
+      this.#ownThisSecond++;
+      const waitedMs = this.#clock.monotonicMs - txn.receivedMs;
+      if (waitedMs > this.#slowestMs) this.#slowestMs = waitedMs;
+    }
+    if (this.#openCount > 0) this.#noteCommit(txn);
+  }
+
+  #noteCommit({ zxid, clientId, op, connection, receivedMs }: CommittedTxn): void {
     const txn = this.#followed.get(zxid);
     if (txn !== undefined && !txn.isCommitted) {
       const afterMs = since(txn.startMs);
       txn.steps.push({ step: "commit", id: this.#leaderId(), afterMs });
       txn.isCommitted = true;
+      this.#openCount--;
       txn.session = clientId;
       txn.via = connection === null ? this.#learnerOf(clientId) : this.#ownId;
-      txn.type = typeByCode.get(op.type) ?? "error";
+      txn.type = txnTypeOf(op.type);
       txn.parts = this.#partsOf(op);
       this.#commitsOfShown++;
       this.#done.push(txn);
-      const clock = this.#core()?.clock;
-      if (connection !== null && clock !== undefined)
-        this.#latencies.push(latencyOf(afterMs, clock.monotonicMs - receivedMs));
+      if (connection !== null) this.#latencies.push(latencyOf(afterMs, this.#clock.monotonicMs - receivedMs));
     }
     if (this.#deleted.size > 0) this.#deleted = new Map();
   }
@@ -160,9 +220,11 @@ export class TxnWatch implements TxnTap {
   #partsOf(op: TxnOp): TxnPart[] {
     const ops = op.type === OpCode.multi ? op.record.slice(0, partsMax) : [op];
     return ops.map((each) => {
-      const type = typeByCode.get(each.type) ?? "error";
+      const type = txnTypeOf(each.type);
       const path = each.record !== null && "path" in each.record ? each.record.path : null;
-      return { type, path, acls: path === null ? null : this.#aclsOf(path) };
+      const acls = path === null ? null : this.#aclsOf(path);
+      // A path that nobody may know can be as long as a frame.
+      return { type, path: acls === null ? null : path, acls };
     });
   }
 
@@ -198,6 +260,9 @@ export class TxnWatch implements TxnTap {
   endSecond(latencies: TimeSample): { readonly uncounted: number; readonly fsyncMs: Quantiles | null } {
     const uncounted = this.#committedThisSecond - this.#commitsOfShown;
     for (const ms of this.#latencies) latencies.add(ms, this.#ownThisSecond / this.#latencies.length);
+    // It is known in whole milliseconds, so that 1 may be nearly nothing.
+    if (this.#slowestMs > 1) latencies.reach(this.#slowestMs);
+    this.#slowestMs = 0;
     this.#shownThisSecond = this.#committedThisSecond = this.#commitsOfShown = this.#ownThisSecond = 0;
     this.#latencies = [];
     return { uncounted, fsyncMs: this.#syncs.take() };
@@ -210,12 +275,8 @@ export class TxnWatch implements TxnTap {
       this.#followed.delete(txn.zxid);
       if (!txn.isTold) this.#cutOff.push(txn);
     }
-  }
-
-  /** Nobody looks any more. */
-  forget(): void {
-    this.#followed.clear();
-    this.#done = [];
+    this.#openCount = 0;
+    this.#probeZxid = null;
   }
 }
 

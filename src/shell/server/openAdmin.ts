@@ -12,6 +12,7 @@ import { isAdminPortClaimed } from "../net/portClashes.ts";
 import { hostAndPort } from "../running/serverAddress.ts";
 import { AdminTls } from "../admin/adminTls.ts";
 import { addPageRoutes } from "../console/consoleFiles.ts";
+import { recorderOf } from "../console/feedRecorder.ts";
 import { WebSocketGate } from "../console/webSocketGate.ts";
 import { Gate } from "../admin/commandAccess.ts";
 import { addCommandRoutes } from "../admin/commandRoutes.ts";
@@ -35,6 +36,8 @@ export async function openAdmin(source: OperationsSource): Promise<HttpPort | nu
     await port.close();
     return null;
   }
+  // Whoever is called later wants to see what has happened before.
+  if (admin.console) recorderOf(source);
   const url = urlOf(admin, port.port);
   const places = admin.address.host === null ? ", on all addresses" : "";
   log.info(`AdminServer: ${url}${admin.commandUrl}${places}`);

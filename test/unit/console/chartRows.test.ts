@@ -25,17 +25,33 @@ function figure(heardMs: number, when = at + heardMs): Figure {
 }
 
 describe("The rows of a chart", () => {
+  const axis = { start: at, stepMs: 1000, slots: 7 };
+  const heardIn = (figures: readonly Figure[]): (number | undefined)[] =>
+    chartRows(figures, axis, at).map((row) => row?.heardMs);
+
   it("end a line where nothing was heard", () => {
-    const figures = [0, 1000, 9000, 10_000].map((heardMs) => figure(heardMs));
-    const rows = chartRows(figures, figures[3]);
-    expect(rows.map(({ x }) => x * 1000 - at)).to.deep.equal([0, 1000, 5000, 9000, 10_000]);
-    expect(rows.map((row) => row.figure?.heardMs)).to.deep.equal([0, 1000, undefined, 9000, 10_000]);
+    const figures = [0, 1000, 5000, 6000].map((heardMs) => figure(heardMs));
+    expect(heardIn(figures)).to.deep.equal([0, 1000, undefined, undefined, undefined, 5000, 6000]);
   });
 
   it("keep their order when the clock of the server is set back", () => {
     const figures = [figure(0), figure(1000), figure(2000, at - 3_600_000)];
-    const places = chartRows(figures, figures[2]).map(({ x }) => x * 1000);
-    expect(places).to.deep.equal([at - 3_602_000, at - 3_601_000, at - 3_600_000]);
+    expect(heardIn(figures).slice(0, 3)).to.deep.equal([0, 1000, 2000]);
+  });
+
+  it("have no hole for a late second, nor for a time of rest", () => {
+    const figures = [figure(990), figure(2010), { ...figure(6000), forMs: 3990 }];
+    expect(heardIn(figures).slice(1)).to.deep.equal([990, 2010, 2010, 6000, 6000, 6000]);
+  });
+
+  it("have the mean rate and the worst time of a longer slot", () => {
+    const slow = { ...figure(2000), readsPerSecond: 5, latencyMs: { p50: 1, p99: 2, max: 900 } };
+    const [row] = chartRows(
+      [figure(1000), slow, figure(3000), figure(4000)],
+      { start: at + 10_000, stepMs: 10_000, slots: 1 },
+      at,
+    );
+    expect([row?.readsPerSecond, row?.latencyMs?.max]).to.deep.equal([2, 900]);
   });
 
   it("have points for values without neighbours", () => {

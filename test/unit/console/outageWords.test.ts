@@ -1,6 +1,6 @@
 import { expect } from "chai";
 import { clockTime } from "../../../src/console/timeWords.ts";
-import { searchWords } from "../../../src/console/outage/outageWords.ts";
+import { missingWords, searchWords } from "../../../src/console/outage/outageWords.ts";
 
 const now = Date.now();
 const seconds = (count: number): number => count * 1000;
@@ -38,6 +38,16 @@ describe("The words for an outage", () => {
     expect(rest).to.equal(
       `3 of 5 members answer: too few for a majority, so nobody can write. Member 1 has been silent since ${clockTime(now - seconds(600))}. Member 4 has been silent since ${clockTime(now - seconds(20))}.`,
     );
+  });
+
+  it("name a member that the leader misses, but count nothing that only the leader could know", () => {
+    const leader = { id: 1, address: "", role: "leader" } as const;
+    const gone = { id: 3, address: "", role: "gone", silentMs: seconds(9) } as const;
+    expect(missingWords([leader, { id: 2, address: "", role: "follower" }, gone], now)).to.equal(
+      `2 of 3 members answer the leader. Member 3 has been silent since ${clockTime(now - seconds(9))}.`,
+    );
+    expect(missingWords([leader, { id: 2, address: "", role: "unknown" }, gone], now)).to.equal(null);
+    expect(missingWords([leader], now)).to.equal(null);
   });
 
   it("say nothing of an election that is as short as most", () => {

@@ -1,4 +1,6 @@
 import { expect } from "chai";
+import type { ClientConnection } from "../../../../src/core/server/clients/clientConnection.ts";
+import { errorOp } from "../../../../src/core/writes/txnOp.ts";
 import { TimeSample } from "../../../../src/shell/console/figures.ts";
 import { TxnWatch } from "../../../../src/shell/console/txnWatch.ts";
 
@@ -8,6 +10,7 @@ describe("Transactions that a console follows", () => {
       () => null,
       1,
       () => 1,
+      { exactMs: 0, monotonicMs: 0 },
     );
     for (let zxid = 1n; zxid <= 300n; zxid++) {
       watch.proposed(zxid, 10);
@@ -18,5 +21,25 @@ describe("Transactions that a console follows", () => {
       expect(shown.at(-1)?.zxid).to.equal(zxid);
       watch.endSecond(new TimeSample());
     }
+  });
+
+  it("leave no stall unseen that comes after those of a second", () => {
+    const clock = { exactMs: 0, monotonicMs: 0 };
+    const watch = new TxnWatch(
+      () => null,
+      1,
+      () => 1,
+      clock,
+    );
+    for (let zxid = 1n; zxid <= 50n; zxid++) {
+      const receivedMs = clock.monotonicMs;
+      watch.proposed(zxid, 10);
+      clock.exactMs = clock.monotonicMs += zxid === 40n ? 60_000 : 1;
+      watch.acked(null, zxid);
+      watch.committed({ zxid, clientId: 1n, op: errorOp(0), connection: {} as ClientConnection, receivedMs });
+    }
+    const latencies = new TimeSample();
+    expect(watch.endSecond(latencies).fsyncMs?.max).to.equal(60_000);
+    expect(latencies.take()?.max).to.equal(60_000);
   });
 });

@@ -1,0 +1,44 @@
+import { expect } from "chai";
+import { electionsOf, linkedElection, listedElections } from "../../../src/console/ensemble/pastElections.ts";
+import type { Happening } from "../../../src/console/happenings.ts";
+
+function role(id: number, at: number, leader?: number): Happening {
+  const part =
+    leader === undefined ? ({ role: "looking" } as const) : ({ role: "follower", leader } as const);
+  return { kind: "role", at, id, epoch: 1, heardMs: 1, members: [], ...part };
+}
+
+describe("Earlier elections", () => {
+  const ofOne = [
+    role(1, 1000, 3),
+    role(1, 60_000),
+    role(1, 60_300, 2),
+    role(1, 200_000),
+    role(1, 200_100, 2),
+  ];
+  const all = [
+    ...electionsOf(ofOne, 1, 200_000),
+    ...electionsOf([role(2, 60_020), role(2, 60_290, 2), role(2, 120_000), role(2, 120_200, 3)], 2, 0),
+  ];
+
+  it("know the leader before, but not across a start", () => {
+    expect(all.slice(0, 2).map(({ at, before }) => [at, before])).to.deep.equal([
+      [60_000, 3],
+      [200_000, null],
+    ]);
+  });
+
+  it("are listed once, with those that only another member has seen", () => {
+    expect(listedElections(all, 1).map(({ self, at }) => `${self} ${at}`)).to.deep.equal([
+      "1 60000",
+      "1 200000",
+      "2 120000",
+    ]);
+  });
+
+  it("are found by a link, at another member if the named one does not tell them", () => {
+    expect(linkedElection(all, 2, 60_290)).to.include({ self: 2, at: 60_020 });
+    expect(linkedElection(all, 3, 60_010)).to.include({ self: 1, at: 60_000 });
+    expect(linkedElection(all, 3, 90_000)).to.equal(undefined);
+  });
+});
