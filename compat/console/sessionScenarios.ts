@@ -1,15 +1,16 @@
 import { equal, ok } from "node:assert/strict";
 import { connect, type ZooKeeper } from "../../src/client/node/nodeClient.ts";
 import { formatHex } from "../../protocol/longs.ts";
+import { press, staysQuick } from "./readers.ts";
 import { until, visit, type Scenario } from "./scenario.ts";
 
-const sessionCount = 1000;
+const sessionCount = 5000;
 /** Connections that are opened at the same time. */
 const atOnce = 50;
 
 export const sessionScenarios: readonly Scenario[] = [
   {
-    title: "a thousand sessions are one table, and each can be found",
+    title: "5,000 sessions are one quick table, and each can be found",
     async run(stage) {
       const { page, server } = stage;
       const clients: ZooKeeper[] = [];
@@ -17,13 +18,18 @@ export const sessionScenarios: readonly Scenario[] = [
         const next = Array.from({ length: atOnce }, () => connect(`127.0.0.1:${server.port}`));
         clients.push(...(await Promise.all(next)));
       }
-      await visit(stage, "sessions");
       const table = page.getByRole("table", { name: "Sessions" });
-      // The head, the page itself and the client of the scenarios are rows, too.
-      await until(
-        async () => Number(await table.getAttribute("aria-rowcount")),
-        (rows) => rows >= sessionCount + 3,
-      );
+      await visit(stage, "configuration");
+      await staysQuick(page, "5,000 sessions", async () => {
+        await press(page, page.getByRole("link", { name: "Sessions" }));
+        // The head, the page itself and the client of the scenarios are rows, too.
+        await until(
+          async () => Number(await table.getAttribute("aria-rowcount")),
+          (rows) => rows >= sessionCount + 3,
+        );
+        await press(page, table.getByRole("button", { name: "Requests" }));
+        await table.getByRole("columnheader", { name: "Requests" }).getByText("↓").waitFor();
+      });
       const inDocument = await table.getByRole("row").count();
       ok(inDocument < 100, `${inDocument} rows are in the document`);
       const id = formatHex(clients[700].session.id);

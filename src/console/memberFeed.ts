@@ -21,7 +21,7 @@ import { clockTime } from "./timeWords.ts";
 const figuresMax = 3700;
 const retryMs = 1000;
 /** The server tells something each second. After this time, what it told last is the past. */
-const silentMsMax = 4000;
+export const silentMsMax = 4000;
 
 /** What a server told last. Its role is unknown once nothing more comes. */
 export type ShownServer = Omit<ServerEvent, "role"> & { readonly role: ServerEvent["role"] | "unknown" };

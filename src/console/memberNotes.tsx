@@ -15,13 +15,13 @@ export function Unasked({
   const byReason = new Map<string, number[]>();
   for (const { id, feed, error } of members) {
     const why = feed.trouble.value ?? error ?? null;
-    if (why !== null && feed !== ownFeed) byReason.set(why, [...(byReason.get(why) ?? []), id]);
+    if (why !== null && feed !== ownFeed) add(byReason, why, id);
   }
   return (
     <>
       {Array.from(byReason, ([why, ids]) => (
         <p key={why} class="note warning">
-          {`Member${ids.length > 1 ? "s" : ""} ${ids.join(", ")} cannot be asked: ${why}.`}
+          {`${named(ids)} cannot be asked: ${why}.`}
         </p>
       ))}
     </>
@@ -30,13 +30,27 @@ export function Unasked({
 
 /** Names the members that have started after a time, in ms since 1970, and what they have lost by that. */
 export function Restarts({ after, members = feeds.value }: RestartsForm): JSX.Element | null {
-  const starts = members.flatMap(({ id, feed }) => {
+  const byTime = new Map<string, number[]>();
+  for (const { id, feed } of members) {
     const { keptSince = 0 } = feed.server.value ?? {};
-    const who = feeds.value.length > 1 ? `Member ${id}` : "The server";
-    return keptSince > after ? `${who} started at ${clockTime(keptSince)}. ` : [];
-  });
-  if (starts.length === 0) return null;
-  return <p class="note">{starts}A start loses the figures, votes and steps of writes from before it.</p>;
+    if (keptSince > after) add(byTime, clockTime(keptSince), id);
+  }
+  if (byTime.size === 0) return null;
+  return (
+    <p class="note">
+      {Array.from(byTime, ([time, ids]) => `${named(ids)} started at ${time}. `)}A start loses the figures,
+      votes and steps of writes from before it.
+    </p>
+  );
+}
+
+function add(idsByText: Map<string, number[]>, text: string, id: number): void {
+  idsByText.set(text, [...(idsByText.get(text) ?? []), id]);
+}
+
+function named(ids: readonly number[]): string {
+  if (feeds.value.length === 1) return "The server";
+  return `Member${ids.length > 1 ? "s" : ""} ${ids.join(", ")}`;
 }
 
 interface RestartsForm {

@@ -1,8 +1,8 @@
-import { useSignal } from "@preact/signals";
-import { useEffect } from "preact/hooks";
+import { effect, signal, untracked, type Signal } from "@preact/signals";
+import { useEffect, useMemo } from "preact/hooks";
 import { errorText } from "../core/thrown.ts";
 import { feeds, type FedMember } from "./leaderFeed.ts";
-import type { Answers, MemberFeed, Question } from "./memberFeed.ts";
+import type { Answers, Question } from "./memberFeed.ts";
 import { ownFeed } from "./pageFeed.ts";
 import { login } from "./pageSession.ts";
 
@@ -44,29 +44,41 @@ export function useAnswers<What extends keyof Answers>(
 ): readonly (Asked<Answers[What]> & FedMember)[] {
   // What one reader may know is nothing for the next one.
   const key = JSON.stringify([what, question, login.value]);
-  const asked = useSignal({ key, byFeed: new Map<MemberFeed, Asked<Answers[What]>>() });
-  const known = (feed: MemberFeed, now = asked.peek()): Asked<Answers[What]> =>
-    (now.key === key ? now.byFeed.get(feed) : undefined) ?? nothing;
-  const states = members.map(({ feed }) => [feed.meetings.value, feed.refusal.value, feed === ownFeed]);
+  const all = useMemo(
+    () => members.map((member) => ({ ...member, asked: signal<Asked<Answers[What]>>(nothing) })),
+    [key, members.length, ...members.map(({ feed }) => feed)],
+  );
   useEffect(() => {
-    let isCurrent = true;
-    const read = async (feed: MemberFeed, isFirst: boolean): Promise<void> => {
-      const next = await feed.ask(what, question).then(
-        (answer) => ({ answer, at: Date.now(), error: null }),
-        (error: unknown) => ({ ...known(feed), error: errorText(error) }),
-      );
-      if (!isCurrent) return;
-      const hasFailed = next.error !== null;
-      const byFeed = new Map(
-        members.map((each) => [each.feed, each.feed === feed ? next : known(each.feed)]),
-      );
-      if (!hasFailed || !isFirst) asked.value = { key, byFeed };
-      const pauseMs = hasFailed ? Math.min(everyMs, isFirst ? firstRetryMs : retryMs) : everyMs;
-      if (pauseMs < Infinity) setTimeout(() => isCurrent && void read(feed, false), pauseMs);
-    };
-    for (const { feed } of members)
-      if (feed === ownFeed || feed.meetings.peek() > 0 || feed.refusal.peek() !== null) void read(feed, true);
-    return () => void (isCurrent = false);
-  }, [key, JSON.stringify(states)]);
-  return members.map((member) => ({ ...member, ...known(member.feed, asked.value) }));
+    const ends = all.map(({ feed, asked }) =>
+      effect(() => {
+        // Another member is asked when the page knows whether it answers.
+        if (feed.meetings.value === 0 && feed !== ownFeed && feed.refusal.value === null) return undefined;
+        return untracked(() => keepAsking(() => feed.ask(what, question), everyMs, asked));
+      }),
+    );
+    return () => ends.forEach((end) => end());
+  }, [all]);
+  return all.map(({ id, feed, asked }) => ({ id, feed, ...asked.value }));
+}
+
+/** Returns what ends it. */
+function keepAsking<A>(ask: () => Promise<A>, everyMs: number, asked: Signal<Asked<A>>): () => void {
+  let isCurrent = true;
+  let timer: ReturnType<typeof setTimeout> | undefined;
+  const read = async (isFirst: boolean): Promise<void> => {
+    const next = await ask().then(
+      (answer) => ({ answer, at: Date.now(), error: null }),
+      (error: unknown) => ({ ...asked.peek(), error: errorText(error) }),
+    );
+    if (!isCurrent) return;
+    const hasFailed = next.error !== null;
+    if (!hasFailed || !isFirst) asked.value = next;
+    const pauseMs = hasFailed ? Math.min(everyMs, isFirst ? firstRetryMs : retryMs) : everyMs;
+    if (pauseMs < Infinity) timer = setTimeout(() => void read(false), pauseMs);
+  };
+  void read(true);
+  return () => {
+    isCurrent = false;
+    clearTimeout(timer);
+  };
 }

@@ -76,6 +76,8 @@ function Steps({ player }: { readonly player: StoryPlayer }): JSX.Element {
           <button
             type="button"
             class="quiet"
+            // A narrow page shows no text on it.
+            aria-label={afterMs === null ? chapter : `${chapter} ${shortMs(afterMs)}`}
             aria-current={i === index ? "step" : undefined}
             onClick={() => player.stepTo(i)}
           >

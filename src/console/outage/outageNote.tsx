@@ -1,26 +1,38 @@
 import type { JSX } from "preact";
-import { clockTime } from "../timeWords.ts";
+import { clockTime, lastingWords } from "../timeWords.ts";
 import { ensemble, feeds } from "../leaderFeed.ts";
+import { silentMsMax } from "../memberFeed.ts";
 import { silentSince, type ShownServer } from "../pageFeed.ts";
 import { missingWords, searchWords } from "./outageWords.ts";
 
 /** Says above every view what is wrong with the server, in numbers. Nothing while all is well. */
 export function OutageNote(): JSX.Element | null {
   const since = silentSince.value;
-  const now = since === null ? ensemble.value : witness();
+  const own = ensemble.value;
+  const other = witness();
+  // A member that is cut off cannot tell that from an outage of all. The page can, if it hears a leader.
+  const isCutOff = (own?.search?.forMs ?? 0) > silentMsMax && other?.role === "leader";
+  const now = since !== null || isCutOff ? other : own;
   const search =
     now?.search === undefined
       ? null
-      : searchWords(now.search, now.at, now.members.length > now.search.voters);
+      : searchWords(now.search, now.at, now.members.length > now.search.voters, now.keptSince);
   const missing = now === null || now.search !== undefined ? null : missingWords(now.members, now.at);
   const concerns = (now?.concerns ?? []).map((text) => `${text.slice(0, 1).toUpperCase()}${text.slice(1)}.`);
-  if (since === null && search === null && missing === null && concerns.length === 0) return null;
+  if (since === null && !isCutOff && search === null && missing === null && concerns.length === 0)
+    return null;
   return (
     <section class="outage-note" aria-label="Outage" tabIndex={0}>
       {since !== null && (
         <p class="note bad" role="status">
           {`This server has been silent since ${clockTime(since)}. What the page shows of it is from then.`}
           {now !== null && ` Member ${now.id} answers, and is ${now.role}.`}
+        </p>
+      )}
+      {isCutOff && (
+        <p class="note bad">
+          {`This member has had no leader for ${lastingWords(own?.search?.forMs ?? 0)}. `}
+          <span role="status">{`It does not reach member ${other.id}, which leads.`}</span>
         </p>
       )}
       {search !== null && (
@@ -42,7 +54,7 @@ export function OutageNote(): JSX.Element | null {
   );
 }
 
-/** Returns what another member says while the page's own is silent. A leader knows the most. */
+/** Returns what a member says that answers. A leader knows the most. */
 function witness(): ShownServer | null {
   const heard = feeds.value.flatMap(({ feed }) =>
     feed.trouble.value === null ? (feed.server.value ?? []) : [],

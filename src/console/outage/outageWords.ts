@@ -10,8 +10,17 @@ export interface OutageWords {
   readonly rest: string;
 }
 
-/** Says of a member without a leader how many answer, how many are needed, and who is silent since when. */
-export function searchWords(search: LeaderSearch, nowMs: number, hasObservers = false): OutageWords | null {
+/**
+ * Says of a member without a leader how many answer, how many are needed, and who is silent since when.
+ *
+ * @param startAt When the member has started. It does not know how long something had lasted by then.
+ */
+export function searchWords(
+  search: LeaderSearch,
+  nowMs: number,
+  hasObservers = false,
+  startAt = 0,
+): OutageWords | null {
   const { forMs, voters, needed, isQuorum, silent, withoutData = [] } = search;
   if (isQuorum && forMs < electionMsMax) return null;
   const answering = voters - silent.length;
@@ -19,10 +28,14 @@ export function searchWords(search: LeaderSearch, nowMs: number, hasObservers = 
   const count = `${answering} of ${counted(voters, who)} ${answering === 1 ? "answers" : "answer"}`;
   const need = needed === undefined ? "too few for a majority" : `a majority needs ${needed}`;
   const outcome = isQuorum ? "they are electing one" : `${need}, so nobody can write`;
-  const silence = groupedByTime(silent, nowMs).map(([since, ids]) => ` ${silentWords(ids)} since ${since}.`);
+  const isFromStart = (ms: number): boolean => nowMs - ms - startAt < electionMsMax;
+  const silence = groupedByTime(silent, nowMs).map(([since, ids]) => {
+    const isLonger = silent.some(({ id, forMs: ms }) => id === ids[0] && isFromStart(ms));
+    return ` ${silentWords(ids)} since ${since}${isLonger ? " or longer" : ""}.`;
+  });
   const voteless = withoutData.map((id) => ` Member ${id} has no vote: its data is damaged or missing.`);
   return {
-    lasting: `No leader for ${lastingWords(forMs)}.`,
+    lasting: `No leader for ${isFromStart(forMs) ? "at least " : ""}${lastingWords(forMs)}.`,
     rest: `${count}: ${outcome}.${[...voteless, ...silence].join("")}`,
   };
 }

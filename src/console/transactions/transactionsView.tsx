@@ -141,6 +141,7 @@ function LogNote({
   readonly answer: TransactionsAnswer;
   readonly place: Place;
 }): JSX.Element | null {
+  if (!answer.knowsAcls) return <p class="note">This member shows paths once it has had a leader.</p>;
   if (answer.hasLog || (place === null && answer.txns.length === 0)) return null;
   return <p class="note">This server has no log on disk. Of earlier transactions it keeps a sample.</p>;
 }

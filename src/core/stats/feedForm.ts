@@ -129,6 +129,8 @@ export interface TransactionsAnswer {
   readonly txns: readonly TxnEvent[];
   /** False if the server has no log on disk. The transactions are then the sample that it keeps in memory. */
   readonly hasLog: boolean;
+  /** False on a member that has had no leader since its start. It tells no paths then. */
+  readonly knowsAcls: boolean;
 }
 
 export interface SessionsAnswer {

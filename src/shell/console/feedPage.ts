@@ -153,7 +153,7 @@ export class FeedPage {
   }
 
   async #earlier(question: AskTransactions): Promise<Answer> {
-    const { past } = this.#host;
+    const { past, recorder } = this.#host;
     this.#readings++;
     try {
       const txns: TxnEvent[] = [];
@@ -162,7 +162,7 @@ export class FeedPage {
         this.#renewIds();
         txns.push("steps" in txn ? this.#shown(txn) : this.#shownOfLog(txn));
       }
-      return { answer: question.ask, txns, hasLog: past.hasLog };
+      return { answer: question.ask, txns, hasLog: past.hasLog, knowsAcls: recorder.znodes !== null };
     } catch (error) {
       return { answer: question.ask, error: `the log on disk cannot be read: ${errorText(error)}` };
     } finally {

@@ -15,6 +15,19 @@ describe("The words for an outage", () => {
     });
   });
 
+  it("do not take the start of a member for the begin of the outage", () => {
+    const search = {
+      forMs: seconds(8),
+      voters: 2,
+      needed: 2,
+      isQuorum: false,
+      silent: [{ id: 2, forMs: seconds(8) }],
+    };
+    const words = searchWords(search, now, false, now - seconds(8));
+    expect(words?.lasting).to.equal("No leader for at least 8 seconds.");
+    expect(words?.rest).to.match(/silent since [^.]+ or longer\.$/);
+  });
+
   it("name a member that answers and has no vote", () => {
     const search = {
       forMs: seconds(40),

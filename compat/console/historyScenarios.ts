@@ -1,0 +1,189 @@
+import { equal, ok } from "node:assert/strict";
+import process from "node:process";
+import { setTimeout as sleep } from "node:timers/promises";
+import type { Locator, Page } from "playwright-core";
+import { formatHex } from "../../protocol/longs.ts";
+import type { ZooKeeper } from "../../src/client/node/nodeClient.ts";
+import { fitsEveryReader, press, staysQuick, tabTo, typeInto } from "./readers.ts";
+import { until, visit, type Scenario } from "./scenario.ts";
+import { StartedEnsemble } from "./startedEnsemble.ts";
+
+const linkOf = (within: Page | Locator, name: string): Locator =>
+  within.getByRole("link", { name, exact: true });
+const logOf = (page: Page): Locator => page.getByRole("log", { name: "Transactions" });
+
+/** Opens an address in a page that knows nothing. */
+async function openFresh(page: Page, url: string): Promise<void> {
+  await page.goto("about:blank");
+  await page.goto(url);
+}
+
+/** Returns what the legend of a chart says of a line. */
+function legendOf(page: Page, chart: string, line: string): Promise<string> {
+  const figure = page.getByRole("figure").filter({ has: page.getByRole("heading", { name: chart }) });
+  return figure.locator("dl > div").filter({ hasText: line }).getByRole("definition").innerText();
+}
+
+/** Changes a znode at a rate for a time. Resolves with the rate that was reached. */
+async function keepWriting(zk: ZooKeeper, path: string, perSecond: number, forMs: number): Promise<number> {
+  const startMs = Date.now();
+  const writes: Promise<unknown>[] = [];
+  for (let ms = 0; ms < forMs; ms = Date.now() - startMs) {
+    while (writes.length < (ms * perSecond) / 1000) writes.push(zk.set(path, "x"));
+    await sleep(10);
+  }
+  await Promise.all(writes);
+  return Math.round((1000 * writes.length) / (Date.now() - startMs));
+}
+
+/** What a client of one follower has done before any page was open. */
+interface Before {
+  readonly session: string;
+  readonly zxid: string;
+  /** A moment at which it was writing, as an address has it. */
+  readonly moment: string;
+}
+
+/** A page of another follower shows the client, its watch, its write and its load. */
+async function seeAllMembers(page: Page, ensemble: StartedEnsemble, before: Before): Promise<void> {
+  const [near, far] = ensemble.followers;
+  await openFresh(page, `${near.url}#/sessions`);
+  const row = page.getByRole("row").filter({ hasText: before.session });
+  await row.getByText(`on member ${far.id}`).waitFor();
+  await row.getByText(/^127\.0\.0\.1:\d+$/).waitFor();
+  await press(page, linkOf(row, before.session));
+  await page.getByRole("complementary").getByText(`on member ${far.id}`).waitFor();
+  await fitsEveryReader(page, "a session of another member");
+  await page.goto(`${near.url}#/tree/app`);
+  await linkOf(page, before.session).waitFor();
+  await page.goto(`${near.url}#/charts/all/5m/${before.moment}`);
+  await until(
+    () => legendOf(page, "Writes a second", `member ${far.id}`),
+    (text) => Number(text) > 0,
+  );
+  await openFresh(page, `${near.url}#/ensemble/${before.zxid}`);
+  await page.getByText(`A client asks member ${far.id} to create /app.`).waitFor();
+  await press(page, page.getByRole("button", { name: "Next step" }));
+  await fitsEveryReader(page, "an earlier write on the stage");
+}
+
+/** The leader hangs. A link to the election that follows plays at the other member, too. */
+async function followElection(page: Page, ensemble: StartedEnsemble): Promise<void> {
+  const { leader, followers } = ensemble;
+  const [near, far] = followers;
+  await page.goto(`${near.url}#/transactions`);
+  await logOf(page).getByText("/app").first().waitFor();
+  process.kill(leader.process, "SIGSTOP");
+  try {
+    await logOf(page).getByText(`Member ${leader.id} cannot be asked: it has been silent since`).waitFor();
+  } finally {
+    process.kill(leader.process, "SIGKILL");
+  }
+  await page.getByText("2 of 3 members answer the leader.").waitFor();
+  const role = logOf(page)
+    .locator("div > div")
+    .filter({ hasText: new RegExp(`^[^m]*member ${near.id} is \\w+, epoch 2$`) });
+  await press(page, linkOf(role.last(), "election"));
+  const { hash } = new URL(page.url());
+  await openFresh(page, `${far.url}${hash}`);
+  await page.getByText(`Member ${leader.id}, the leader, is silent.`).waitFor();
+  ok((await linkOf(page, "Link").getAttribute("href"))?.startsWith(`#/ensemble/election/${near.id}/`));
+  process.kill(near.process, "SIGKILL");
+  await openFresh(page, `${far.url}${hash}`);
+  await page
+    .getByText(`Member ${near.id} does not tell this election. This is how member ${far.id} saw it.`)
+    .waitFor();
+}
+
+export const historyScenarios: readonly Scenario[] = [
+  {
+    title: "history: the keyboard leads to earlier writes and moments, and each view fits every reader",
+    async run(stage) {
+      const { page, zk } = stage;
+      await zk.create("/earlier");
+      await Promise.all(Array.from({ length: 250 }, (_, i) => zk.create(`/earlier/n${i}`)));
+      const { stat } = await zk.get("/earlier/n100");
+      await zk.delete("/earlier/n249");
+      await visit(stage, "transactions");
+      const log = logOf(page);
+      await log.getByText("/earlier/n248").waitFor();
+      await log.getByText("below /earlier").first().waitFor();
+      await fitsEveryReader(page, "transactions");
+      await press(page, linkOf(page, "Earlier"));
+      await log.getByText("/earlier/n100").waitFor();
+      equal(await log.getByText("/earlier/n248").count(), 0);
+      await press(page, linkOf(page, "Later"));
+      await log.getByText("/earlier/n200").waitFor();
+      await typeInto(page, page.getByRole("textbox", { name: "Moment" }), "2001-02-03 04:05");
+      await page.keyboard.press("Enter");
+      await log.getByText("The log of this member has no earlier transaction.").waitFor();
+      await press(page, linkOf(page, "Charts then"));
+      await page.getByText("The server has no figures of this moment.").waitFor();
+      await page.getByText(/^The server started at .* A start loses/).waitFor();
+      await typeInto(page, page.getByRole("textbox", { name: "Moment" }), " ");
+      await page.keyboard.press("Enter");
+      await press(page, page.getByRole("combobox", { name: "Time" }), "ArrowDown");
+      await page.waitForURL(/#\/charts\/all\/1h$/);
+      await fitsEveryReader(page, "charts");
+      await press(page, linkOf(page, "Configuration"));
+      await page.getByRole("rowheader", { name: "tickTime", exact: true }).waitFor();
+      await typeInto(page, page.getByRole("searchbox", { name: "Filter" }), "port");
+      await tabTo(page, page.getByRole("group", { name: "Settings" }));
+      await fitsEveryReader(page, "the configuration");
+      await visit(stage, `ensemble/${formatHex(stat.czxid)}`);
+      await page.getByText(/is create \/earlier\/n100, at .* It cannot be played/).waitFor();
+      await visit(stage, "ensemble/0x7fff0000");
+      await page.getByText("Transaction 0x7fff0000 cannot be shown: no member that answers has").waitFor();
+    },
+  },
+  {
+    title: "history: one page has all members, and in an outage what happened before it",
+    async run({ page }) {
+      const ensemble = await StartedEnsemble.start();
+      const [near, far] = ensemble.followers;
+      const zk = await ensemble.connect(far);
+      try {
+        await zk.create("/app");
+        await zk.create("/load");
+        const zxid = formatHex((await zk.get("/app")).stat.czxid);
+        zk.watch("/app");
+        await keepWriting(zk, "/load", 15, 2000);
+        const moment = new Date(Date.now() - 1000).toISOString();
+        await seeAllMembers(page, ensemble, { session: formatHex(zk.session.id), zxid, moment });
+        await followElection(page, ensemble);
+        await openFresh(page, `${far.url}#/charts/all/5m/${moment}`);
+        await page.getByText("1 of 3 members answers: a majority needs 2").waitFor();
+        await page.getByText(`Member ${near.id} cannot be asked`).waitFor();
+        await until(
+          () => legendOf(page, "Writes a second", `member ${far.id}`),
+          (text) => Number(text) > 0,
+        );
+        equal(await legendOf(page, "Writes a second", `member ${near.id}`), "–");
+        await fitsEveryReader(page, "charts in an outage");
+        await press(page, linkOf(page, "Transactions until then"));
+        await logOf(page).getByText("/app", { exact: true }).waitFor();
+      } finally {
+        void zk.close();
+        await ensemble.remove();
+      }
+    },
+  },
+  {
+    title: "history: 2,000 writes a second leave transactions, stage and charts quick",
+    async run(stage) {
+      const { page, zk } = stage;
+      await zk.create("/busy");
+      await visit(stage, "transactions");
+      await logOf(page).getByText("/busy").waitFor();
+      await staysQuick(page, "2,000 writes a second", async () => {
+        const writing = keepWriting(zk, "/busy", 2000, 3000);
+        await logOf(page).getByText("more transactions, only counted").nth(1).waitFor();
+        await linkOf(page, "Ensemble").click();
+        await page.getByRole("list", { name: "Steps" }).getByRole("button").first().waitFor();
+        await linkOf(page, "Charts").click();
+        await page.getByRole("heading", { name: "Requests a second" }).waitFor();
+        process.stdout.write(`${await writing} writes a second were reached\n`);
+      });
+    },
+  },
+];
