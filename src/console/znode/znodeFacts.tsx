@@ -8,7 +8,7 @@ import { agoWords, clockTime, counted, durationWords, sizeWords } from "../timeW
 import { happenings, server } from "../pageFeed.ts";
 import { hrefOf } from "../pageRoute.ts";
 import { zk } from "../pageSession.ts";
-import { useAnswer } from "../useAnswer.ts";
+import { useWatchers } from "../sessions/useWatchers.ts";
 import type { ShownZnode } from "./shownZnode.ts";
 import type { AclEntry } from "../../client/browser/browserClient.ts";
 import { nameText } from "../nameText.ts";
@@ -156,9 +156,9 @@ const waitsWords = {
   below: "everything below",
 } as const;
 
-/** Who watches the znode, as far as this server knows: each member has the watches of its own clients. */
+/** Who watches the znode, on all members that can be asked. */
 function Watchers({ path }: { readonly path: string }): JSX.Element | null {
-  const { answer, at, error } = useAnswer("watchers", { path }, watchersMs);
+  const { answer, at, error, unasked } = useWatchers(path, watchersMs);
   if (answer === null) return null;
   const own = zk.value === null ? "" : formatHex(zk.value.session.id);
   const others = answer.watchers.filter(({ session }) => session !== own);
@@ -168,12 +168,7 @@ function Watchers({ path }: { readonly path: string }): JSX.Element | null {
   return (
     <Fact name="Watched">
       {isLone && total === 0 ? "by nobody but this page" : known}
-      {!isLone && (
-        <>
-          {" "}
-          of this member <small>others may watch on other members</small>
-        </>
-      )}
+      {unasked.length > 0 && <small>{` without those on member ${unasked.join(", ")}: no answer`}</small>}
       {error !== null && <small> as of {clockTime(at)}</small>}
       {others.map(({ session, address, waitsFor }, i) => (
         <p key={i}>
