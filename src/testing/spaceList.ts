@@ -66,26 +66,29 @@ export class SpaceList {
     return [...this.#byRoot.values()].flatMap(({ handle }) => handle ?? []);
   }
 
+  /** Takes the first root that is free. The server keeps metrics for each child that `/` ever had. */
   async add(): Promise<TestSpace> {
-    for (;;) {
+    for (let number = 1; ; number++) {
       if (this.#byRoot.size >= spacesMax)
         throw new ZabraError(`there are ${spacesMax} spaces already`, "remove each one after its tests", {
           code: "CONFLICT",
         });
-      const id = String(++this.#count);
-      const space = new LiveSpace(`/space-${id}`, this.#shared);
-      this.#byRoot.set(space.root, space);
+      const root = `/space-${number}`;
+      if (this.#byRoot.has(root)) continue;
+      const space = new LiveSpace(root, this.#shared);
+      this.#byRoot.set(root, space);
       try {
         const places = await space.ports.open(space.engine.members);
         // A znode of a test may have the name.
-        if (await space.tree.createRoot()) return (space.handle = this.#handleOf(id, space, places));
+        if (await space.tree.createRoot()) return (space.handle = this.#handleOf(space, places));
       } finally {
         if (space.handle === null) this.#forget(space);
       }
     }
   }
 
-  #handleOf(id: string, space: LiveSpace, places: string): TestSpace {
+  #handleOf(space: LiveSpace, places: string): TestSpace {
+    const id = String(++this.#count);
     let removed: Promise<void> | null = null;
     return new TestSpace({
       id,
@@ -101,7 +104,8 @@ export class SpaceList {
   }
 
   async #remove(space: LiveSpace): Promise<void> {
-    this.#forget(space);
+    space.handle = null;
+    space.ports.close();
     try {
       await space.faults.liftAll();
       if (this.#isClosed) return;
@@ -110,11 +114,13 @@ export class SpaceList {
     } catch (error) {
       // The end of the server has taken all of it away meanwhile.
       if (!this.#isClosed) throw error;
+    } finally {
+      this.#forget(space);
     }
   }
 
+  /** Gives its root free for another space. */
   #forget(space: LiveSpace): void {
-    space.handle = null;
     space.ports.close();
     this.#byRoot.delete(space.root);
   }
@@ -133,7 +139,7 @@ export class SpaceList {
   async close(): Promise<void> {
     this.#isClosed = true;
     const spaces = [...this.#byRoot.values()];
-    for (const space of spaces) this.#forget(space);
+    for (const { ports } of spaces) ports.close();
     await Promise.all(spaces.map(({ faults }) => faults.liftAll()));
   }
 }

@@ -17,6 +17,7 @@ export interface SpaceParts {
  * `connectString`. Each act concerns these alone, and has the paths that these clients see.
  */
 export class TestSpace extends TestActs {
+  /** No later space has it. The root may be given again. */
   readonly id: string;
   /** For clients: ports of its own and its root, such as 127.0.0.1:40003/space-1. */
   readonly connectString: string;

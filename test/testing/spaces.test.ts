@@ -54,6 +54,10 @@ describe("two spaces on one server", () => {
     await ours.reset();
     expect(await ours.tree()).to.deep.equal({});
     expect(await theirs.tree()).to.deep.equal({ "/a": "theirs", "/later": "" });
+    await zk.setAcl("/", [{ perms: "r", scheme: "world", id: "anyone" }]);
+    await ours.load({ "/locked": "" });
+    await ours.reset();
+    await zk.delete(await zk.create("/open"));
     await zk.delete("/");
     await ours.reset();
     await zk.create("/again");
@@ -156,6 +160,9 @@ describe("two spaces on one server", () => {
     expect(await server.tree()).to.have.keys(theirs.root);
     expect(server.spaces).to.deep.equal([theirs]);
     expect(await refusal(ours.tree())).to.equal(`space ${ours.id} is removed; make another one`);
+    await using next = await server.space();
+    expect([next.root, next.id === ours.id]).to.deep.equal([ours.root, false]);
+    expect([await next.faults(), await next.events()]).to.deep.equal([[], []]);
   });
 });
 

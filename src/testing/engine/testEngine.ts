@@ -117,8 +117,10 @@ export class TestEngine {
 
   #emit(event: Omit<WireEvent, "atMs">, space: EngineSpace | null = null): number {
     const { atMs } = this;
-    for (const listener of this.#listeners) listener({ ...event, atMs });
-    space?.hear({ ...event, atMs });
+    // After a spread with a further key, V8 keeps a hidden class for each event.
+    const timed = Object.assign({}, event, { atMs });
+    for (const listener of this.#listeners) listener(timed);
+    space?.hear(timed);
     return atMs;
   }
 

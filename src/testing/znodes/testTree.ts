@@ -12,7 +12,14 @@ import { createOp, deleteOp, openAcl, setOp } from "../../core/changes/changeOps
 import { planRollback, raiseSequence, raiseVersion, saveZnodes, type SavedZnodes } from "./rollback.ts";
 import type { TreeCounters } from "./treeCounters.ts";
 import { checkPath, describedIn, entryOf, isOwnPath, type Described, type TreeForm } from "./treeForm.ts";
-import { nextAfterChild, parentPath, znodeAt, znodesFrom, type Znode } from "../../core/changes/znodeWalk.ts";
+import {
+  isSameAcl,
+  nextAfterChild,
+  parentPath,
+  znodeAt,
+  znodesFrom,
+  type Znode,
+} from "../../core/changes/znodeWalk.ts";
 import { ZabraError } from "../../core/zabraError.ts";
 
 /** Most plans for one change. Clients may change the same znodes, and the change then needs another plan. */
@@ -90,8 +97,10 @@ export class TestTree {
       const ref = tree.find(root);
       if (ref === noNode) ops.push(createOp(root, none));
       else if (tree.data(ref)?.length !== 0) ops.push(setOp(root, none));
+      const isOpen = ref === noNode || isSameAcl(tree.acl(ref), openAcl);
       await this.#write(ops);
-      await this.#client.setAcl(root, openAcl);
+      // One write at least shows that the server takes writes again.
+      if (!isOpen || ops.length === 0) await this.#client.setAcl(root, openAcl);
     });
   }
 
