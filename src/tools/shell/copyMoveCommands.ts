@@ -3,26 +3,27 @@ import { ErrorCode } from "../../../protocol/errors.ts";
 import { OpCode } from "../../../protocol/opcodes.ts";
 import { throwRefusal } from "../../client/multiForm.ts";
 import { errorOfCode, NodeExistsError, ZooKeeperError } from "../../client/zooKeeperErrors.ts";
+import {
+  copyChanges,
+  hasQuota,
+  moveDeletions,
+  raisesMax,
+  transactionBytesMax,
+  type CopySource,
+} from "../../core/changes/copyChanges.ts";
 import { bytesOf } from "../../core/changes/opBatches.ts";
-import { quotaRoot } from "../../core/changes/ownPaths.ts";
-import { znodesFrom } from "../../core/changes/znodeWalk.ts";
-import { noNode } from "../../core/tree/nodeRef.ts";
+import { opsOf } from "../../core/changes/treeChanges.ts";
+import { walk } from "../../core/changes/znodeWalk.ts";
 import { stopSignals } from "../../shell/cli/signals.ts";
 import { ZabraError } from "../../core/zabraError.ts";
-import { copyChanges, hasQuota, readCopySource, type CopySource } from "../transfer/copyChanges.ts";
 import { ChangeTally } from "../transfer/changeTally.ts";
 import { withProgress } from "../transfer/progressLine.ts";
-import { opsOf } from "../transfer/treeChanges.ts";
+import { readCopySource } from "../transfer/readCopySource.ts";
 import { writeChanges } from "../transfer/writeChanges.ts";
 import { lineWord, type CliCommand } from "./cliCommand.ts";
 import { CliError } from "./cliError.ts";
 import type { CliOutput } from "./cliOutput.ts";
 import type { WireClient } from "./wireClient.ts";
-
-/** One transaction may have as many bytes. Servers refuse requests of more than 1 MB by default. */
-const transactionBytesMax = 700_000;
-/** Sequence numbers that a copy takes, each by a child that comes and goes. It takes up to a minute. */
-const raisesMax = 1_000_000;
 
 /** How a server refuses to delete what is no longer as it was read. */
 const changed: ReadonlySet<number> = new Set([ErrorCode.NONODE, ErrorCode.BADVERSION, ErrorCode.NOTEMPTY]);
@@ -49,8 +50,7 @@ async function read(
       throw error instanceof ZabraError ? new CliError(error.message) : error;
     },
   );
-  const ref = copy.tree.find(copy.from);
-  if (ref !== noNode && copy.tree.ownerKind(ref) === "normal")
+  if (copy.tree.at(copy.from)?.kind === "normal")
     throw new CliError(`${source} is ephemeral and goes with its session, so it stays where it is`);
   return copy;
 }
@@ -114,15 +114,8 @@ const cp: CliCommand = {
 
 function countOf({ tree, from }: CopySource): number {
   let count = 0;
-  for (const [, { kind }] of znodesFrom(tree, from)) if (kind !== "normal") count++;
+  for (const [, { kind }] of walk(tree, from)) if (kind !== "normal") count++;
   return count;
-}
-
-/** Deletes what was copied, and its quotas, children first. */
-function deletions({ tree, from }: CopySource): MultiRequestOp[] {
-  const ofZnodes = Array.from(znodesFrom(tree, from), ([path, { version }]) => ({ path, version }));
-  const ofQuotas = Array.from(znodesFrom(tree, quotaRoot + from), ([path]) => ({ path, version: -1 }));
-  return [...ofQuotas, ...ofZnodes].reverse().map((record) => ({ type: OpCode.delete, record }));
 }
 
 const mv: CliCommand = {
@@ -132,13 +125,13 @@ const mv: CliCommand = {
   async run({ session, output, signal }, { args }) {
     const client = await session.client();
     const copy = await read(client, args, signal);
-    for (const [path, { kind }] of znodesFrom(copy.tree, copy.from))
+    for (const [path, { kind }] of walk(copy.tree, copy.from))
       if (kind === "normal")
         throw new CliError(
           `${client.shown(path)} is ephemeral and goes with its session, so nothing was moved`,
         );
     const tally = await ChangeTally.of(copyChanges(copy));
-    const ops = [...opsOf(tally.kept ?? [], null), ...deletions(copy)].flat();
+    const ops = [...opsOf([...(tally.kept ?? []), ...moveDeletions(copy)], null)].flat();
     let bytes = 0;
     for (const op of ops) bytes += bytesOf(op);
     if (tally.kept === null || bytes > transactionBytesMax)

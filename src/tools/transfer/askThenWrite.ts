@@ -3,6 +3,8 @@ import { createInterface } from "node:readline/promises";
 import { ErrorCode } from "../../../protocol/errors.ts";
 import type { ZooKeeper } from "../../client/zooKeeper.ts";
 import { ZooKeeperError } from "../../client/zooKeeperErrors.ts";
+import { changesTo, roomFor, type Wanted } from "../../core/changes/treeChanges.ts";
+import { znodesOf, type Znodes } from "../../core/changes/znodeWalk.ts";
 import type { Tree } from "../../core/tree/tree.ts";
 import { visibleText } from "../../core/visibleText.ts";
 import { ZabraError } from "../../core/zabraError.ts";
@@ -11,7 +13,6 @@ import { setImmediate } from "../../node/realTime.ts";
 import { AgreedChanges, ChangeTally } from "./changeTally.ts";
 import { explainRefusal } from "./explainRefusal.ts";
 import { countText, withProgress } from "./progressLine.ts";
-import { changesTo, roomFor, type Wanted } from "./treeChanges.ts";
 import { writeChanges } from "./writeChanges.ts";
 
 /** Plans for one change. Clients may write meanwhile, and what is left then needs another plan. */
@@ -47,13 +48,14 @@ export interface AskThenWriteOptions {
  */
 export async function askThenWrite(
   zk: ZooKeeper,
-  wanted: Wanted,
+  wantedTree: Wanted<Tree>,
   options: AskThenWriteOptions,
 ): Promise<ExitCode> {
   const { yes, signal, say = (line) => void process.stderr.write(`${line}\n`) } = options;
   const { ask = (otherwise) => asked(signal, otherwise) } = options;
-  const read = (stopped: string): Promise<Tree> =>
-    options.read().catch((error: unknown) => {
+  const wanted = { ...wantedTree, tree: znodesOf(wantedTree.tree) };
+  const read = (stopped: string): Promise<Znodes> =>
+    options.read().then(znodesOf, (error: unknown) => {
       throw signal.aborted ? new ZabraError(stopped, "", { code: "FAILED" }) : error;
     });
   let present = await read("stopped; nothing has changed");

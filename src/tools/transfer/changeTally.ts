@@ -1,23 +1,12 @@
+import { lineByKind, type Change } from "../../core/changes/treeChanges.ts";
 import { parentPath } from "../../core/changes/znodeWalk.ts";
 import { visibleText } from "../../core/visibleText.ts";
 import { setImmediate, steadyMs } from "../../node/realTime.ts";
 import { countText } from "./progressLine.ts";
-import type { Change } from "./treeChanges.ts";
 
 /** Paths of each kind that are shown. */
 const shownMax = 5;
 
-/** How each kind of change is called, in the order of the lines. */
-const lineByKind = {
-  delete: "deletes",
-  create: "creates",
-  set: "changes the data of",
-  acl: "changes the ACL of",
-  raise: "raises the next sequence number below",
-  kept: "leaves, because they belong to living sessions,",
-  ephemeral: "leaves out, because they are ephemeral,",
-  unseen: "neither sees nor changes, because servers hide it from clients, the TTL or container kind of",
-} as const;
 type Kind = keyof typeof lineByKind;
 
 /** Changes that are kept. More are compared again when they are written. */

@@ -3,19 +3,19 @@ import { createReadStream } from "node:fs";
 import { Readable } from "node:stream";
 import { pipeline } from "node:stream/promises";
 import { createGunzip } from "node:zlib";
-import { isCount, isOwn, quotaRoot } from "../../core/changes/ownPaths.ts";
-import { parentPath } from "../../core/changes/znodeWalk.ts";
+import { LineError } from "../../core/changes/lineForm.ts";
+import { LineTree, type ZnodeSink } from "../../core/changes/lineTree.ts";
+import type { Wanted } from "../../core/changes/treeChanges.ts";
+import type { Znode } from "../../core/changes/znodeWalk.ts";
 import { errorText } from "../../core/thrown.ts";
-import { limitNodeName, statNodeName } from "../../core/tree/quota/quotaPaths.ts";
 import { noNode } from "../../core/tree/nodeRef.ts";
 import type { Tree } from "../../core/tree/tree.ts";
 import { visibleText } from "../../core/visibleText.ts";
 import { containerOwner, ttlOwner } from "../../core/znode/ephemeralOwner.ts";
 import { fileError } from "../../shell/textFile.ts";
+import { nodeCodec } from "./nodeCodec.ts";
 import { countText, sayProgress } from "./progressLine.ts";
 import { newTree } from "./storedState.ts";
-import type { Wanted } from "./treeChanges.ts";
-import { LineError, znodeIn, type DescribedZnode, type KeptField } from "./znodeLine.ts";
 
 /** Longest line. A znode has a megabyte of data, which takes six times as much if each byte is an escape. */
 const lineBytesMax = 64 * 1024 * 1024;
@@ -28,8 +28,9 @@ const wrongMax = 10;
  *
  * @param file A path, or `-` for standard input.
  */
-export async function readLines(file: string): Promise<Wanted> {
-  const found = new LineTree();
+export async function readLines(file: string): Promise<Wanted<Tree>> {
+  const tree = newTree(false);
+  const found = new LineTree(sinkOf(tree), nodeCodec);
   const wrong: string[] = [];
   const name = file === "-" ? "standard input" : file;
   let number = 0;
@@ -39,8 +40,7 @@ export async function readLines(file: string): Promise<Wanted> {
       number++;
       if (number % 1000 === 0) sayProgress(`${name}: ${countText(number)} lines read`);
       try {
-        const text = textOf(line, number);
-        if (text.trim() !== "") found.add(znodeIn(text));
+        found.add(textOf(line, number));
       } catch (error) {
         if (!(error instanceof LineError)) throw error;
         wrong.push(`${name}, line ${number}: ${error.message}`);
@@ -57,7 +57,7 @@ export async function readLines(file: string): Promise<Wanted> {
     throw others.length > 0
       ? new ZabraError("nothing has changed", "correct these lines first")
       : new ZabraError(first, "Nothing has changed");
-  return found.wanted();
+  return found.wanted(tree);
 }
 
 const decoder = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
@@ -92,62 +92,24 @@ async function* linesOf(pieces: AsyncIterable<Buffer>): AsyncGenerator<Uint8Arra
   if (parts.length > 0) yield Buffer.concat(parts);
 }
 
-/** The tree that lines describe. */
-class LineTree {
-  readonly #tree: Tree = newTree(false);
-  /** Znodes without a line that lead to others. */
-  readonly #ways = new Set(["/", "/zookeeper", quotaRoot]);
-  readonly #kept = new Map<string, readonly KeptField[]>();
-
-  add(znode: DescribedZnode): void {
-    const { path, data, acl, next, kept } = znode;
-    if (isOwn(path) || isCount(path))
-      throw new LineError(`${path} belongs to the server; leave the line out`);
-    const inTree = path === "/" ? "" : path;
-    const isThere = this.#tree.find(inTree) !== noNode;
-    const isFixed = path === "/" || path === "/zookeeper" || path === quotaRoot;
-    if (isThere && !this.#ways.has(path))
-      throw new LineError(`${path} is there a second time; leave one out`);
-    if (isThere && !isFixed)
-      throw new LineError(`${path} comes after what is below it; put its line before those`);
-    this.#makeWay(parentPath(path));
-    if (kept.length > 0) this.#kept.set(path, kept);
-    if (isThere) {
-      this.#tree.setData(inTree, data, 0, 0n, 0n);
-      this.#tree.setAcl(inTree, acl, 0);
-      this.#ways.delete(path);
-    } else this.#tree.create(inTree, data, acl, ownerOf(znode), 0, 0n, 0n);
-    this.#tree.raiseCVersion(inTree, next, 0n);
-    if (path.startsWith(`${quotaRoot}/`) && path.endsWith(`/${limitNodeName}`)) this.#addCount(path);
-  }
-
-  /** The server counts in a znode beside the limits, if there is one. */
-  #addCount(limits: string): void {
-    const path = `${parentPath(limits)}/${statNodeName}`;
-    this.#tree.create(path, Buffer.from("count=0,bytes=0"), null, 0n, 0, 0n, 0n);
-  }
-
-  #makeWay(path: string): void {
-    if (path === "/" || this.#tree.find(path) !== noNode) return;
-    this.#makeWay(parentPath(path));
-    this.#tree.create(path, null, null, 0n, 0, 0n, 0n);
-    this.#ways.add(path);
-  }
-
-  wanted(): Wanted {
-    return {
-      tree: this.#tree,
-      path: "/",
-      deletes: false,
-      isOnlyWay: (path) => this.#ways.has(path),
-      keptAt: (path) => this.#kept.get(path) ?? [],
-    };
-  }
+function sinkOf(tree: Tree): ZnodeSink {
+  return {
+    has: (path) => tree.find(path) !== noNode,
+    put(path, znode) {
+      const inTree = path === "/" ? "" : path;
+      const acl = znode.acl.length === 0 ? null : znode.acl;
+      if (acl !== null && tree.find(inTree) !== noNode) {
+        tree.setData(inTree, znode.data, 0, 0n, 0n);
+        tree.setAcl(inTree, acl, 0);
+      } else tree.create(inTree, znode.data, acl, ownerOf(znode), 0, 0n, 0n);
+      tree.raiseCVersion(inTree, znode.created, 0n);
+    },
+  };
 }
 
-function ownerOf({ isContainer, ttlMs }: DescribedZnode): bigint {
-  if (isContainer) return containerOwner;
-  return ttlMs === 0 ? 0n : ttlOwner(BigInt(ttlMs));
+function ownerOf({ kind, ttlMs }: Znode): bigint {
+  if (kind === "container") return containerOwner;
+  return kind === "ttl" ? ttlOwner(BigInt(ttlMs)) : 0n;
 }
 
 /** How a gzipped stream begins. */

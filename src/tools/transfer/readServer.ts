@@ -4,7 +4,7 @@ import type { AskedType, RecordOf, ReplyOf } from "../../client/call.ts";
 import { sessionOf, type ZooKeeper } from "../../client/zooKeeper.ts";
 import { NoNodeError, UnimplementedError } from "../../client/zooKeeperErrors.ts";
 import { isOwn, isQuota } from "../../core/changes/ownPaths.ts";
-import { parentPath } from "../../core/changes/znodeWalk.ts";
+import { createdOf, isHiddenAcl, parentPath } from "../../core/changes/znodeWalk.ts";
 import { noNode } from "../../core/tree/nodeRef.ts";
 import type { Tree } from "../../core/tree/tree.ts";
 import { ZabraError } from "../../core/zabraError.ts";
@@ -115,7 +115,7 @@ async function readZnode(
       ask(zk, OpCode.getACL, path, { path }),
     ]);
     addZnode(tree, path, data, acl ?? [], stat);
-    const isHidden = acl?.some(({ id }) => id.scheme === "digest" && id.id?.endsWith(":x") === true) === true;
+    const isHidden = isHiddenAcl(acl ?? []);
     if (stat.numChildren === 0) return { children: [], isHidden };
     const listed = await childrenToRead(zk, path, stat, wanted);
     // Clients may have created some of them since the first answer. The next number is above theirs.
@@ -159,14 +159,6 @@ function addZnode(tree: Tree, path: string, data: Uint8Array | null, acl: ACL[],
 
 function takeCounter(tree: Tree, path: string, stat: Stat): void {
   tree.raiseCVersion(path === "/" ? "" : path, createdOf(stat), stat.mzxid);
-}
-
-/**
- * Returns the number of children that a znode ever had, which is the next sequence number. Clients see that
- * of created and deleted ones.
- */
-export function createdOf({ cversion, numChildren }: Stat): number {
-  return (cversion + numChildren) / 2;
 }
 
 /** Creates a znode and those above it, unless they are there. */

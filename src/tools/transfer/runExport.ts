@@ -4,7 +4,9 @@ import { realpath, rename, rm, stat } from "node:fs/promises";
 import { Readable } from "node:stream";
 import { pipeline } from "node:stream/promises";
 import { parseConnectString } from "../../client/connectString.ts";
+import { exportLines } from "../../core/changes/exportLines.ts";
 import { withQuotas } from "../../core/changes/ownPaths.ts";
+import { znodesOf } from "../../core/changes/znodeWalk.ts";
 import { noNode } from "../../core/tree/nodeRef.ts";
 import type { Tree } from "../../core/tree/tree.ts";
 import { hasCode } from "../../core/storage/fileSystem.ts";
@@ -15,11 +17,11 @@ import { ExitCode } from "../../shell/exitCodes.ts";
 import { shellWord } from "../../shell/shellWord.ts";
 import { connectionHelp, type ConnectionForm } from "../connection/connectionForm.ts";
 import { openConnection, serverDefault } from "../connection/openConnection.ts";
-import { exportLines } from "./exportLines.ts";
 import { findState } from "./findState.ts";
 import { momentOf, checkedPath, readToolWords, refuseChroot, stopSignal } from "./toolWords.ts";
 import { countText, sayProgress, withProgress } from "./progressLine.ts";
 import { readServer, wantBelow } from "./readServer.ts";
+import { nodeCodec } from "./nodeCodec.ts";
 
 const help = `Usage: zabra export [<source>] [options]
 
@@ -127,7 +129,7 @@ async function writeOut(
     const note = (ephemeral: string): void => {
       if (leftOutCount++ < namedMax) leftOut.push(visibleText(ephemeral));
     };
-    for (const line of exportLines(tree, path, note)) {
+    for (const line of exportLines(znodesOf(tree), path, note, nodeCodec)) {
       text += `${line}\n`;
       count++;
       if (text.length < pieceLength) continue;

@@ -3,9 +3,9 @@ import type { MultiRequestOp } from "../../../protocol/records/multiRecords.ts";
 import type { ZooKeeper } from "../../client/zooKeeper.ts";
 import { throwRefusal } from "../../client/multiForm.ts";
 import { opBatches } from "../../core/changes/opBatches.ts";
+import { opsOf, requestBytesMax, type Change, type Lock } from "../../core/changes/treeChanges.ts";
 import { ask, isSuperUser } from "./readServer.ts";
 import { countText, sayProgress } from "./progressLine.ts";
-import { opsOf, requestBytesMax, type Change, type Lock } from "./treeChanges.ts";
 
 /** Transactions on their way at the same time. The server does them in their order. */
 const transactionsMax = 4;

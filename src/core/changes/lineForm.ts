@@ -1,11 +1,11 @@
 import type { ACL } from "../../../protocol/records/client.ts";
-import { permBit, permsText } from "../../core/auth/aclText.ts";
-import { openAcl } from "../../core/changes/changeOps.ts";
-import { textOfData } from "../../core/changes/dataText.ts";
-import { isSameAcl, type Znode } from "../../core/changes/znodeWalk.ts";
-import { validatePath } from "../../core/paths/paths.ts";
-import { visibleText } from "../../core/visibleText.ts";
-import { ttlMsMax } from "../../core/znode/ephemeralOwner.ts";
+import { permBit, permsText } from "../auth/aclText.ts";
+import { openAcl } from "./changeOps.ts";
+import { textOfData } from "./dataText.ts";
+import { isSameAcl, type Znode } from "./znodeWalk.ts";
+import { validatePath } from "../paths/paths.ts";
+import { visibleText } from "../visibleText.ts";
+import { ttlMsMax } from "../znode/ephemeralOwner.ts";
 
 /** A znode as a line of an export has it. */
 export interface DescribedZnode {
@@ -23,17 +23,25 @@ export interface DescribedZnode {
 
 export type KeptField = "data" | "acl";
 
+/** How Node or a browser turns bytes into text, and text into bytes. */
+export interface ByteCodec {
+  utf8(text: string): Uint8Array;
+  toBase64(bytes: Uint8Array): string;
+  /** May return any bytes for a text that is no base64. */
+  fromBase64(text: string): Uint8Array;
+}
+
 /**
  * Returns the line of a znode, without its end. Fields that have their usual value are left out.
  *
  * @param childCount Number of its children in the export. An import creates them, which counts.
  */
-export function lineOf(path: string, znode: Znode, childCount: number): string {
+export function lineOf(path: string, znode: Znode, childCount: number, codec: ByteCodec): string {
   const { data, acl, kind, ttlMs, created } = znode;
   const text = data === null ? null : textOfData(data);
   const fields = {
     path,
-    ...(text === null && data !== null ? { base64: Buffer.from(data).toString("base64") } : { data: text }),
+    ...(text === null && data !== null ? { base64: codec.toBase64(data) } : { data: text }),
     ...(acl.length === 0 || isSameAcl(acl, openAcl) ? {} : { acl: acl.map(aclEntryText) }),
     ...(kind === "container" ? { container: true } : {}),
     ...(kind === "ttl" ? { ttlMs } : {}),
@@ -43,7 +51,8 @@ export function lineOf(path: string, znode: Znode, childCount: number): string {
   return visibleText(JSON.stringify(fields));
 }
 
-function aclEntryText({ perms, id }: ACL): string {
+/** Returns an entry of an ACL as `scheme:id:permissions`. */
+export function aclEntryText({ perms, id }: ACL): string {
   return `${id.scheme}:${id.id}:${permsText(perms)}`;
 }
 
@@ -61,7 +70,7 @@ const fieldNames: ReadonlySet<string> = new Set([
 export class LineError extends Error {}
 
 /** Reads a line. Throws a `LineError`. */
-export function znodeIn(line: string): DescribedZnode {
+export function znodeIn(line: string, codec: ByteCodec): DescribedZnode {
   let value: unknown;
   try {
     value = JSON.parse(line);
@@ -89,7 +98,7 @@ export function znodeIn(line: string): DescribedZnode {
   const isPart = data === undefined && base64 === undefined;
   return {
     path,
-    data: dataIn(fields),
+    data: dataIn(fields, codec),
     acl: aclIn(acl),
     isContainer: container,
     ttlMs,
@@ -102,15 +111,15 @@ function isCount(value: unknown, max: number): value is number {
   return typeof value === "number" && Number.isInteger(value) && value >= 0 && value <= max;
 }
 
-function dataIn({ data, base64 }: Readonly<Record<string, unknown>>): Uint8Array | null {
+function dataIn({ data, base64 }: Readonly<Record<string, unknown>>, codec: ByteCodec): Uint8Array | null {
   if (base64 === undefined) {
     if (data === undefined || data === null) return null;
-    if (typeof data === "string") return Buffer.from(data);
+    if (typeof data === "string") return codec.utf8(data);
     throw new LineError(`data is ${quoted(data)}; write a text, or base64 in its place`);
   }
   if (data !== undefined) throw new LineError("there are data and base64; leave one of them out");
-  const bytes = typeof base64 === "string" ? Buffer.from(base64, "base64") : null;
-  if (bytes === null || bytes.toString("base64") !== base64)
+  const bytes = typeof base64 === "string" ? codec.fromBase64(base64) : null;
+  if (bytes === null || codec.toBase64(bytes) !== base64)
     throw new LineError(`base64 is ${quoted(base64)}, which is no base64, or not all of it`);
   return bytes;
 }
@@ -120,12 +129,18 @@ function aclIn(acl: unknown): ACL[] {
   const example = 'write a list such as ["world:anyone:r","digest:bob:aGFzaA==:cdrwa"]';
   if (!Array.isArray(acl) || acl.length === 0) throw new LineError(`acl is ${quoted(acl)}; ${example}`);
   return acl.map((entry: unknown) => {
-    const found = typeof entry === "string" ? /^([^:]+):([\s\S]*):([cdrwa]*)$/.exec(entry) : null;
+    const found = typeof entry === "string" ? aclEntryIn(entry) : null;
     if (found === null) throw new LineError(`acl has ${quoted(entry)}; ${example}`);
-    const [, scheme, id, letters] = found;
-    const perms = Array.from(letters, permBit).reduce((sum, bit) => sum | bit, 0);
-    return { perms, id: { scheme, id } };
+    return found;
   });
+}
+
+/** Reads `scheme:id:permissions`. Returns null for any other text. */
+export function aclEntryIn(text: string): ACL | null {
+  const found = /^([^:]+):([\s\S]*):([cdrwa]*)$/.exec(text);
+  if (found === null) return null;
+  const [, scheme, id, letters] = found;
+  return { perms: Array.from(letters, permBit).reduce((sum, bit) => sum | bit, 0), id: { scheme, id } };
 }
 
 /** Returns the beginning of a value for a message. */

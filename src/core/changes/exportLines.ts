@@ -1,8 +1,6 @@
-import { isCount, isOwn, quotaRoot, withQuotas } from "../../core/changes/ownPaths.ts";
-import { childrenOf, znodesFrom } from "../../core/changes/znodeWalk.ts";
-import { noNode } from "../../core/tree/nodeRef.ts";
-import type { Tree } from "../../core/tree/tree.ts";
-import { lineOf } from "./znodeLine.ts";
+import { isCount, isOwn, quotaRoot, withQuotas } from "./ownPaths.ts";
+import { walk, type Znodes } from "./znodeWalk.ts";
+import { lineOf, type ByteCodec } from "./lineForm.ts";
 
 /** Every server has them, and nobody writes to them. */
 const plainPaths: ReadonlySet<string> = new Set(["/zookeeper", quotaRoot]);
@@ -14,25 +12,24 @@ const plainPaths: ReadonlySet<string> = new Set(["/zookeeper", quotaRoot]);
  * @param leftOut Called for each ephemeral znode, which has no line.
  */
 export function* exportLines(
-  tree: Tree,
+  tree: Znodes,
   path: string,
   leftOut: (path: string) => void,
+  codec: ByteCodec,
 ): Generator<string, undefined> {
   for (const root of withQuotas(path))
-    for (const [each, znode] of znodesFrom(tree, root, isOwn)) {
+    for (const [each, znode] of walk(tree, root, isOwn)) {
       if (plainPaths.has(each) || isCount(each)) continue;
       if (znode.kind === "normal") leftOut(each);
-      else yield lineOf(each, znode, znode.created > 0 ? lastingChildren(tree, each) : 0);
+      else yield lineOf(each, znode, znode.created > 0 ? lastingChildren(tree, each) : 0, codec);
     }
 }
 
 /** Returns how many children of a znode belong to no session. */
-export function lastingChildren(tree: Tree, path: string): number {
+export function lastingChildren(tree: Znodes, path: string): number {
   const prefix = path === "/" ? "/" : `${path}/`;
   let count = 0;
-  for (const name of childrenOf(tree, tree.find(path))) {
-    const child = tree.find(prefix + name);
-    if (child !== noNode && tree.ownerKind(child) !== "normal" && !plainPaths.has(prefix + name)) count++;
-  }
+  for (const name of tree.namesAt(path))
+    if (tree.lasts(prefix + name) && !plainPaths.has(prefix + name)) count++;
   return count;
 }

@@ -2,28 +2,26 @@ import { Perms } from "../../../protocol/flags.ts";
 import type { ACL } from "../../../protocol/records/client.ts";
 import type { MultiRequestOp } from "../../../protocol/records/multiRecords.ts";
 import { OpCode } from "../../../protocol/opcodes.ts";
-import { createLikeOp, createOp, deleteOp, openAcl } from "../../core/changes/changeOps.ts";
-import { bytesOf, headBytes, type OpGroup } from "../../core/changes/opBatches.ts";
-import { isSameData } from "../../core/changes/dataText.ts";
-import { isCount, isOwn, isQuota, quotaRoot, withQuotas } from "../../core/changes/ownPaths.ts";
+import { createLikeOp, createOp, deleteOp, openAcl } from "./changeOps.ts";
+import { bytesOf, headBytes, type OpGroup } from "./opBatches.ts";
+import { isSameData } from "./dataText.ts";
+import { isCount, isOwn, isQuota, quotaRoot, withQuotas } from "./ownPaths.ts";
 import {
-  childrenOf,
   isSameAcl,
   nextAfterChild,
   parentPath,
-  znodeAt,
-  znodesFrom,
+  pathsAbove,
+  walk,
   type Znode,
-} from "../../core/changes/znodeWalk.ts";
-import { limitNodeName } from "../../core/tree/quota/quotaPaths.ts";
-import { StatsTrack } from "../../core/tree/quota/statsTrack.ts";
-import { noNode } from "../../core/tree/nodeRef.ts";
-import type { Tree } from "../../core/tree/tree.ts";
-import type { KeptField } from "./znodeLine.ts";
+  type Znodes,
+} from "./znodeWalk.ts";
+import { limitNodeName } from "../tree/quota/quotaPaths.ts";
+import { StatsTrack } from "../tree/quota/statsTrack.ts";
+import type { KeptField } from "./lineForm.ts";
 
 /** What is to become of the znodes on a server. */
-export interface Wanted {
-  readonly tree: Tree;
+export interface Wanted<Source = Znodes> {
+  readonly tree: Source;
   /** This znode and all below it change, with their quotas. */
   readonly path: string;
   /** Whether znodes go that the tree does not have. */
@@ -56,6 +54,18 @@ export type Change =
   /** Nothing. Comes regularly, so that whoever compares large trees can do something else. */
   | { readonly kind: "pause"; readonly path: string };
 
+/** How each kind of change is called, in the order of the lines. */
+export const lineByKind = {
+  delete: "deletes",
+  create: "creates",
+  set: "changes the data of",
+  acl: "changes the ACL of",
+  raise: "raises the next sequence number below",
+  kept: "leaves, because they belong to living sessions,",
+  ephemeral: "leaves out, because they are ephemeral,",
+  unseen: "neither sees nor changes, because servers hide it from clients, the TTL or container kind of",
+} as const;
+
 const pause: Change = { kind: "pause", path: "" };
 const znodesPerPause = 1000;
 
@@ -65,22 +75,22 @@ const fixedPaths: ReadonlySet<string> = new Set(["/", "/zookeeper", quotaRoot]);
  * Yields what leads from the present tree to the wanted one, in the order in which servers accept it. Neither
  * tree may change meanwhile.
  */
-export function* changesTo(wanted: Wanted, present: Tree): Generator<Change, undefined> {
+export function* changesTo(wanted: Wanted, present: Znodes): Generator<Change, undefined> {
   const { tree, path } = wanted;
   yield* roomFor(wanted, present);
   const way = [...pathsAbove(path), path];
   for (const [i, above] of way.slice(0, -1).entries()) yield* wayAt(wanted, present, above, way[i + 1]);
   const isSetAside = (each: string): boolean => isOwn(each) || (isQuota(each) && !isQuota(path));
   let count = 0;
-  for (const [each, znode] of znodesFrom(tree, path, isSetAside)) {
+  for (const [each, znode] of walk(tree, path, isSetAside)) {
     yield* stepsAt(wanted, present, each, znode);
     if (++count % znodesPerPause === 0) yield pause;
   }
   // A quota that is there first would refuse what it was set for later.
   const quota = quotaOf(path);
-  if (isQuota(path) || tree.find(quota) === noNode) return;
+  if (isQuota(path) || !tree.has(quota)) return;
   for (const above of pathsAbove(quota)) yield* wayAt(wanted, present, above, null);
-  for (const [each, znode] of znodesFrom(tree, quota))
+  for (const [each, znode] of walk(tree, quota))
     if (!isRaisedQuota(present, each, znode)) yield* stepsAt(wanted, present, each, znode);
 }
 
@@ -92,40 +102,33 @@ function quotaOf(path: string): string {
  * Yields the changes that come first, because quotas may have no room for the others: deletions and higher
  * quotas. A server looks at what is committed, not at what the same transaction has done before.
  */
-export function* roomFor(wanted: Wanted, present: Tree): Generator<Change, undefined> {
+export function* roomFor(wanted: Wanted, present: Znodes): Generator<Change, undefined> {
   const { tree, path } = wanted;
   if (wanted.deletes) yield* deletions(wanted, present);
   if (isQuota(path)) return;
-  for (const [each, znode] of znodesFrom(tree, quotaOf(path)))
+  for (const [each, znode] of walk(tree, quotaOf(path)))
     if (isRaisedQuota(present, each, znode)) yield* stepsAt(wanted, present, each, znode);
 }
 
 /** Whether a quota lets more in than the present one, which would refuse some of the wanted znodes. */
-function isRaisedQuota(present: Tree, path: string, { data }: Znode): boolean {
-  const ref = path.endsWith(`/${limitNodeName}`) ? present.find(path) : noNode;
-  if (ref === noNode) return false;
-  const [limits, now] = [data, present.data(ref)].map((text) => StatsTrack.parse(text));
+function isRaisedQuota(present: Znodes, path: string, { data }: Znode): boolean {
+  const found = path.endsWith(`/${limitNodeName}`) ? present.at(path) : undefined;
+  if (found === undefined) return false;
+  const [limits, now] = [data, found.data].map((text) => StatsTrack.parse(text));
   return (["countHardLimit", "byteHardLimit"] as const).some(
     (limit) => now[limit] > -1n && (limits[limit] === -1n || limits[limit] > now[limit]),
   );
 }
 
-/** Returns the paths above a znode, from the root on. */
-export function pathsAbove(path: string): string[] {
-  const found: string[] = [];
-  for (let above = path; above !== "/";) found.unshift((above = parentPath(above)));
-  return found;
-}
-
 /** Yields deletions, children before their parents. */
-function* deletions(wanted: Wanted, present: Tree): Generator<Change, undefined> {
+function* deletions(wanted: Wanted, present: Znodes): Generator<Change, undefined> {
   const { tree, path } = wanted;
   const unwanted: [path: string, version: number, isEphemeral: boolean][] = [];
   let count = 0;
   for (const root of withQuotas(path))
-    for (const [each, { kind, version }] of znodesFrom(present, root, isOwn)) {
+    for (const [each, { kind, version }] of walk(present, root, isOwn)) {
       if (++count % znodesPerPause === 0) yield pause;
-      const isWanted = lastsIn(tree, each);
+      const isWanted = tree.lasts(each);
       if (!fixedPaths.has(each) && !(isWanted && kind !== "normal"))
         unwanted.push([each, version, kind === "normal" && !isWanted]);
     }
@@ -142,12 +145,6 @@ function isServers(path: string): boolean {
   return path === "/zookeeper" || isOwn(path) || isQuota(path);
 }
 
-/** Whether a tree has a znode that belongs to no session. */
-function lastsIn(tree: Tree, path: string): boolean {
-  const ref = tree.find(path);
-  return ref !== noNode && tree.ownerKind(ref) !== "normal";
-}
-
 /**
  * Creates a znode that leads to wanted ones, if it is missing.
  *
@@ -155,33 +152,30 @@ function lastsIn(tree: Tree, path: string): boolean {
  */
 function* wayAt(
   { tree }: Wanted,
-  present: Tree,
+  present: Znodes,
   path: string,
   child: string | null,
 ): Generator<Change, undefined> {
-  const ref = tree.find(path);
-  if (ref === noNode) return;
-  const found = present.find(path);
-  const znode = znodeAt(tree, ref);
-  if (found === noNode) yield { kind: "create", path, znode };
-  if (child === null || isServers(path) || present.find(child) !== noNode) return;
-  const now = found === noNode ? 0 : znodeAt(present, found).created;
+  const znode = tree.at(path);
+  if (znode === undefined) return;
+  const found = present.at(path);
+  if (found === undefined) yield { kind: "create", path, znode };
+  if (child === null || isServers(path) || present.has(child)) return;
+  const now = found?.created ?? 0;
   // The child that is created takes a number, too.
-  const count = (found === noNode ? znode.created : nextAfterChild(child, now)) - now - 1;
+  const count = (found === undefined ? znode.created : nextAfterChild(child, now)) - now - 1;
   if (count > 0) yield raiseBy(tree, present, path, count);
 }
 
-function* stepsAt(wanted: Wanted, present: Tree, path: string, znode: Znode): Generator<Change, undefined> {
+function* stepsAt(wanted: Wanted, present: Znodes, path: string, znode: Znode): Generator<Change, undefined> {
   if (znode.kind === "normal") return yield { kind: "ephemeral", path };
   const isOnlyWay = wanted.isOnlyWay(path);
-  const found = present.find(path);
-  const isThere = found !== noNode && !(wanted.deletes && present.ownerKind(found) === "normal");
-  if (!isThere) {
+  const now = present.at(path);
+  if (now === undefined || (wanted.deletes && now.kind === "normal")) {
     yield { kind: "create", path, znode };
     yield* raiseOf(wanted, present, path, znode.created, 0);
     return;
   }
-  const now = znodeAt(present, found);
   if (!isOnlyWay) yield* differences(path, znode, now, wanted.keptAt?.(path) ?? []);
   yield* raiseOf(wanted, present, path, znode.created, now.created);
 }
@@ -209,7 +203,7 @@ function aclOf({ acl }: Znode): readonly ACL[] {
  */
 function* raiseOf(
   { tree, deletes }: Wanted,
-  present: Tree,
+  present: Znodes,
   path: string,
   next: number,
   now: number,
@@ -219,9 +213,9 @@ function* raiseOf(
   const prefix = path === "/" ? "/" : `${path}/`;
   let created = 0;
   let wanted = next;
-  for (const name of childrenOf(tree, tree.find(path))) {
+  for (const name of tree.namesAt(path)) {
     const child = prefix + name;
-    if (!lastsIn(tree, child) || present.find(child) !== noNode) continue;
+    if (!tree.lasts(child) || present.has(child)) continue;
     created++;
     if (!deletes) wanted = Math.max(wanted, nextAfterChild(child, now));
   }
@@ -229,9 +223,9 @@ function* raiseOf(
   if (count > 0) yield raiseBy(tree, present, path, count);
 }
 
-function raiseBy(tree: Tree, present: Tree, path: string, count: number): Change {
+function raiseBy(tree: Znodes, present: Znodes, path: string, count: number): Change {
   let child = path === "/" ? "/~" : `${path}/~`;
-  while (tree.find(child) !== noNode || present.find(child) !== noNode) child += "~";
+  while (tree.has(child) || present.has(child)) child += "~";
   return { kind: "raise", path, count, child };
 }
 

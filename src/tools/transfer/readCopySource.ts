@@ -1,0 +1,26 @@
+import { OpCode } from "../../../protocol/opcodes.ts";
+import { unless } from "../../client/unless.ts";
+import type { ZooKeeper } from "../../client/zooKeeper.ts";
+import { NoNodeError } from "../../client/zooKeeperErrors.ts";
+import { limitAbove, quotaNamesFor, skippedFor, type CopySource } from "../../core/changes/copyChanges.ts";
+import { quotaRoot } from "../../core/changes/ownPaths.ts";
+import { createdOf, nextAfterChild, parentPath, znodesOf } from "../../core/changes/znodeWalk.ts";
+import { ask, readServer } from "./readServer.ts";
+
+/** Reads what a copy needs. Rejects with a `ZabraError` if the server does not show everything. */
+export async function readCopySource(
+  zk: ZooKeeper,
+  { from, to }: Pick<CopySource, "from" | "to">,
+  signal: AbortSignal,
+): Promise<CopySource> {
+  const tree = znodesOf(await readServer(zk, () => null, signal, [quotaRoot + from, from]));
+  const present = znodesOf(await readServer(zk, (path) => quotaNamesFor(to, path), signal, [quotaRoot]));
+  return { from, to, tree, present, limitedBy: limitAbove(present, to), skipped: await skippedBy(zk, to) };
+}
+
+async function skippedBy(zk: ZooKeeper, to: string): Promise<number> {
+  if (nextAfterChild(to, 0) === 0) return 0;
+  const path = parentPath(to);
+  const parent = await ask(zk, OpCode.exists, path, { path, watch: false }).catch(unless(NoNodeError, null));
+  return parent === null ? 0 : skippedFor(to, createdOf(parent.stat));
+}
