@@ -1,6 +1,11 @@
 import { expect } from "chai";
 import type { Znode } from "../../../src/core/changes/znodeWalk.ts";
-import { LineError, lineOf, znodeIn } from "../../../src/tools/transfer/znodeLine.ts";
+import * as lineForm from "../../../src/core/changes/lineForm.ts";
+import { nodeCodec } from "../../../src/tools/transfer/nodeCodec.ts";
+
+const { LineError } = lineForm;
+const lineOf = (path: string, znode: Znode, count: number) => lineForm.lineOf(path, znode, count, nodeCodec);
+const znodeIn = (line: string) => lineForm.znodeIn(line, nodeCodec);
 
 const openAcl = [{ perms: 31, id: { scheme: "world", id: "anyone" } }];
 const plain: Znode = {
