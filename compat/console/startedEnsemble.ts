@@ -25,14 +25,14 @@ export interface ShownMember {
 /** `zabra ensemble 3`, with what a reader of its terminal knows. */
 export class StartedEnsemble {
   readonly #child: ChildProcessByStdio<null, Readable, null>;
-  readonly #folder: string;
+  readonly folder: string;
   readonly #lines: AsyncIterableIterator<string>;
   #consoles: readonly string[] = [];
   members: readonly ShownMember[] = [];
 
   private constructor(child: ChildProcessByStdio<null, Readable, null>, folder: string) {
     this.#child = child;
-    this.#folder = folder;
+    this.folder = folder;
     this.#lines = createInterface(child.stdout)[Symbol.asyncIterator]();
   }
 
@@ -96,6 +96,6 @@ export class StartedEnsemble {
     const exit = once(this.#child, "exit");
     this.#child.kill("SIGTERM");
     await exit;
-    await rm(this.#folder, { recursive: true, force: true, maxRetries: 20, retryDelay: 100 });
+    await rm(this.folder, { recursive: true, force: true, maxRetries: 20, retryDelay: 100 });
   }
 }

@@ -1,9 +1,10 @@
 import { render } from "preact";
 import { ConsoleFrame } from "./frame/consoleFrame.tsx";
+import { keepSurvey } from "./gateway/pageSurvey.ts";
 import { keepKeyboard } from "./keptKeyboard.ts";
 import { OutageNote } from "./outage/outageNote.tsx";
 import { openFeed } from "./pageFeed.ts";
-import { readPlace } from "./pagePlace.ts";
+import { place, readPlace } from "./pagePlace.ts";
 import { openSession } from "./pageSession.ts";
 
 await readPlace();
@@ -13,4 +14,5 @@ if (root !== null) {
   keepKeyboard(root);
 }
 openSession();
-openFeed();
+if (place.value.gateway === undefined) openFeed();
+else void keepSurvey();

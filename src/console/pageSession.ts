@@ -1,6 +1,7 @@
 import { signal, type ReadonlySignal } from "@preact/signals";
 import { connect, type ZooKeeper } from "../client/browser/browserClient.ts";
 import { errorText } from "../core/thrown.ts";
+import { place } from "./pagePlace.ts";
 
 /** How the page is connected. */
 export type Connection =
@@ -42,7 +43,7 @@ export function openSession(): void {
 
 /** Replaces the session by one that has logged in. Rejects if no server lets it in. */
 export async function logIn(next: Login): Promise<void> {
-  const opened = await connect(addressOf("zk"), authOf(next));
+  const opened = await connectAs(next);
   const former = client.value;
   loginNow.value = next;
   void keepSession(opened);
@@ -64,7 +65,7 @@ async function keepSession(first: ZooKeeper | null): Promise<void> {
   const own = generation;
   for (let next = first; own === generation; next = null)
     try {
-      const opened = next ?? (await connect(addressOf("zk"), authOf(loginNow.value)));
+      const opened = next ?? (await connectAs(loginNow.value));
       if (own !== generation) return await opened.close();
       await untilClosed(opened, () => own === generation);
     } catch (error) {
@@ -89,13 +90,15 @@ function showState({ session: { state } }: ZooKeeper): void {
   else connectionNow.value = { state: "lost", why: "the server does not answer" };
 }
 
-function authOf(form: Login | null): { auth?: { scheme: string; auth: string }[] } {
-  return form === null ? {} : { auth: [{ scheme: "digest", auth: `${form.name}:${form.password}` }] };
+function connectAs(form: Login | null): Promise<ZooKeeper> {
+  const { chroot = "", session } = place.peek().gateway ?? {};
+  const auth = form === null ? [] : [{ scheme: "digest", auth: `${form.name}:${form.password}` }];
+  return connect(`${addressOf("zk")}${chroot}`, { ...session, auth });
 }
 
 /** Returns the address of a WebSocket beside the page. */
-export function addressOf(place: string): string {
-  const url = new URL(place, location.href);
+export function addressOf(name: string): string {
+  const url = new URL(name, location.href);
   url.protocol = url.protocol.replace("http", "ws");
   url.hash = "";
   return url.href;

@@ -3,6 +3,7 @@ import { forAdmins } from "./adminGate.tsx";
 import { ChartsView } from "./charts/chartsView.tsx";
 import { ConfigurationView } from "./configuration/configurationView.tsx";
 import { EnsembleView } from "./ensemble/ensembleView.tsx";
+import { LeftOut, ServersView } from "./gateway/serversView.tsx";
 import { SessionsView } from "./sessions/sessionsView.tsx";
 import { TransactionsView } from "./transactions/transactionsView.tsx";
 import { TreeView } from "./tree/treeView.tsx";
@@ -14,6 +15,8 @@ export interface View {
   /** What the navigation calls it. */
   readonly title: string;
   readonly Body: ComponentType;
+  /** True if only a link leads to it, and the navigation does not. */
+  readonly isLeftOut?: true;
 }
 
 /** All views, in the order of the navigation. The first one is what a visitor sees. */
@@ -25,3 +28,13 @@ export const views: readonly View[] = [
   { name: "charts", title: "Charts", Body: ChartsView },
   { name: "configuration", title: "Configuration", Body: forAdmins(ConfigurationView) },
 ];
+
+/**
+ * The views of `zabra console`, which has no feed. A link to one that needs a feed leads to a word on that.
+ */
+export const gatewayViews: readonly View[] = views.map((view) => {
+  if (view.name === "tree") return view;
+  return view.name === "ensemble"
+    ? { ...view, Body: ServersView }
+    : { ...view, Body: LeftOut, isLeftOut: true };
+});

@@ -2,6 +2,9 @@ import { useSignal } from "@preact/signals";
 import type { JSX } from "preact";
 import { useLayoutEffect, useRef } from "preact/hooks";
 import type { Member } from "../../core/stats/feedForm.ts";
+import { BreakButtons } from "../breaking/breakButtons.tsx";
+import { staged } from "../breaking/stageLink.ts";
+import { place as pagePlace } from "../pagePlace.ts";
 import { textScale, withText } from "../textScale.ts";
 import {
   quorumOf,
@@ -26,6 +29,9 @@ import {
 import { travelMs } from "./storyPlayer.ts";
 
 const widthMin = 320;
+/** On a narrower stage, and with more members, the buttons that break them stand below it. */
+const buttonsWidthMin = 720;
+const buttonsMembersMax = 5;
 
 interface StageForm {
   readonly members: readonly Member[];
@@ -41,10 +47,9 @@ interface StageForm {
 }
 
 /**
- * The members as places on a stage, and what passes between them. It is a picture: the sentences beside it
- * say the same to those who do not see it.
+ * The members as places on a stage. Where a command runs them for a person, it has buttons that break them.
  */
-export function Stage({ members, isNow, scene, before, hasArrived, client, zxid }: StageForm): JSX.Element {
+export function Stage(form: StageForm): JSX.Element {
   const place = useRef<HTMLDivElement>(null);
   const width = useSignal(0);
   useLayoutEffect(() => {
@@ -57,23 +62,58 @@ export function Stage({ members, isNow, scene, before, hasArrived, client, zxid 
     measure();
     return () => observer.disconnect();
   }, []);
+  const members = form.members.map(asStaged);
+  const plan = stagePlan(
+    Math.max(width.value, widthMin),
+    members.map(({ id }) => id),
+  );
+  const url = pagePlace.value.breaking;
+  const hasRoom = width.value >= buttonsWidthMin && members.length <= buttonsMembersMax;
+  return (
+    <div class="breaking-stage" ref={place}>
+      <Picture {...form} members={members} plan={plan} width={Math.max(width.value, widthMin)} />
+      {url !== undefined && (
+        <BreakButtons
+          url={url}
+          cards={hasRoom ? [...plan.members.values()] : null}
+          cardHeight={plan.card.height}
+        />
+      )}
+    </div>
+  );
+}
+
+/** The command that runs the members knows their roles also while the page's own member is silent. */
+function asStaged(member: Member, index: number): Member {
+  const known = staged.value?.members[index];
+  if (known?.state === "stopped") return { ...member, role: "gone" };
+  if (known?.state !== "running" || member.role !== "unknown") return member;
+  return { ...member, role: known.role ?? "looking" };
+}
+
+/**
+ * What passes between the members. The sentences beside the picture say the same to those who do not see it.
+ */
+function Picture({
+  members,
+  isNow,
+  scene,
+  before,
+  hasArrived,
+  client,
+  zxid,
+  plan,
+  width,
+}: StageForm & Pick<LinesForm, "plan" | "width">): JSX.Element {
   const ids = members.map(({ id }) => id);
-  const plan = stagePlan(Math.max(width.value, widthMin), ids);
   const leader = scene === null ? leaderOf(members) : scene.leader;
   const roles = new Map(members.map((member) => [member.id, roleIn(scene, isNow, member, leader)]));
   const present = ids.filter((id) => roles.get(id) !== "gone" && roles.get(id) !== "unknown");
   const messages = (scene?.messages ?? []).filter(({ to }) => roles.get(Number(to)) !== "gone");
   const tally = scene?.tally ?? null;
   return (
-    <div class="ensemble-stage" ref={place} style={{ height: withText(plan.height) }} aria-hidden="true">
-      <Lines
-        plan={plan}
-        width={Math.max(width.value, widthMin)}
-        ids={present}
-        leader={leader}
-        scene={scene}
-        client={client}
-      />
+    <div class="ensemble-stage" style={{ height: withText(plan.height) }} aria-hidden="true">
+      <Lines plan={plan} width={width} ids={present} leader={leader} scene={scene} client={client} />
       {messages.map((message, i) => (
         <MessageFlight
           key={`${scene?.sentence} ${i}`}
@@ -149,8 +189,14 @@ interface LinesForm {
 
 /** The connections: of all members with the leader, or of all with each other while they vote. */
 function Lines({ plan, width, ids, leader, scene, client }: LinesForm): JSX.Element {
-  const pairs = ids.flatMap((a, i) => ids.slice(i + 1).map((b): readonly [Place, Place] => [a, b]));
-  const lines = leader === null ? pairs : pairs.filter((pair) => pair.includes(leader));
+  const everyId = [...plan.members.keys()];
+  const pairs = everyId.flatMap((a, i) => everyId.slice(i + 1).map((b) => [a, b] as const));
+  const isCut = ([a, b]: readonly [Place, Place]): boolean =>
+    staged.value?.members[Number(a) - 1]?.cutFrom.includes(Number(b)) === true;
+  const lines = pairs.filter(
+    (pair) =>
+      isCut(pair) || (pair.every((id) => ids.includes(id)) && (leader === null || pair.includes(leader))),
+  );
   const all = client === null ? lines : [...lines, ["client", client.at] as const];
   const isUsed = ([a, b]: readonly [Place, Place]): MessageKind | undefined =>
     scene?.messages.find(({ from, to }) => (from === a && to === b) || (from === b && to === a))?.kind;
@@ -159,7 +205,14 @@ function Lines({ plan, width, ids, leader, scene, client }: LinesForm): JSX.Elem
       {all.map((pair) => {
         const [from, to] = pair.map((place) => boxOf(plan, place));
         return (
-          <line key={pair.join()} class={isUsed(pair) ?? ""} x1={from.x} y1={from.y} x2={to.x} y2={to.y} />
+          <line
+            key={pair.join()}
+            class={isCut(pair) ? "breaking-cut" : (isUsed(pair) ?? "")}
+            x1={from.x}
+            y1={from.y}
+            x2={to.x}
+            y2={to.y}
+          />
         );
       })}
     </svg>
@@ -180,11 +233,13 @@ const entryWords = { received: "writing", synced: "on disk", committed: "committ
 
 /** A member on the stage: its number, its role, and what it has of the write, or for whom it votes. */
 function MemberCard({ id, role, mark, zxid, at, size }: MemberCardForm): JSX.Element {
+  // A lone server has the id 0.
+  const isPaused = staged.value?.members[Math.max(id, 1) - 1]?.state === "paused";
   return (
     <div class={`ensemble-member ${role} ${size.width < 200 ? "slim" : ""}`} style={placed(at, size)}>
       <div class="ensemble-name">
         <b>{id}</b>
-        {role}
+        {isPaused ? "paused" : role}
       </div>
       {mark.ballot !== undefined && (
         <div class="ensemble-ballot">

@@ -1,8 +1,11 @@
 import type { JSX } from "preact";
 import { useEffect } from "preact/hooks";
+import { WithoutStage } from "../breaking/breakButtons.tsx";
+import { EnsembleChoice, GatewayNote } from "../gateway/gatewayNote.tsx";
 import { isLeaderless, server, silentSince } from "../pageFeed.ts";
+import { place } from "../pagePlace.ts";
 import { hrefOf, route } from "../pageRoute.ts";
-import { views, type View } from "../viewTable.ts";
+import { gatewayViews, views, type View } from "../viewTable.ts";
 import { connection } from "../pageSession.ts";
 import { ConnectionNote } from "./connectionNote.tsx";
 import { GuestNote } from "./guestNote.tsx";
@@ -11,21 +14,27 @@ import { ThemeButton } from "./themeButton.tsx";
 
 /** The page: a header with the server and the navigation, and the view that the address names. */
 export function ConsoleFrame(): JSX.Element {
-  const view = views.find(({ name }) => name === route.value.view) ?? views[0];
+  const { gateway, breaking } = place.value;
+  const all = gateway === undefined ? views : gatewayViews;
+  const view = all.find(({ name }) => name === route.value.view) ?? all[0];
   return (
     <>
       <header class="frame-header">
         <ServerName />
-        <Navigation chosen={view} />
+        <Navigation shown={all.filter(({ isLeftOut }) => !isLeftOut)} chosen={view} />
         <div class="frame-tools">
           <LoginButton />
           <ThemeButton />
         </div>
       </header>
-      <ConnectionNote />
+      {gateway !== undefined && <EnsembleChoice gateway={gateway} />}
+      {gateway === undefined ? <ConnectionNote /> : <GatewayNote />}
       <GuestNote />
       <main class="frame-main" key={view.name} tabIndex={view.name === "tree" ? undefined : 0}>
         <view.Body />
+        {breaking !== undefined && view.name === "ensemble" && server.value === null && (
+          <WithoutStage url={breaking} />
+        )}
       </main>
     </>
   );
@@ -34,15 +43,17 @@ export function ConsoleFrame(): JSX.Element {
 function ServerName(): JSX.Element {
   const now = server.value;
   const port = now?.clientPort ?? null;
-  const name = port === null ? location.host : `${location.hostname}:${port}`;
+  const { gateway, isReadOnly } = place.value;
+  const name = gateway?.name ?? (port === null ? location.host : `${location.hostname}:${port}`);
   const isLost = silentSince.value !== null || (connection.value.state === "lost" && !isLeaderless.value);
   useEffect(() => void (document.title = `${name} · Zabra`), [name]);
   return (
     <div class="frame-server">
       <Mark />
       <h1>{name}</h1>
-      {isLost && <span class="badge bad">no answer</span>}
+      {isLost && <span class="badge bad">{gateway === undefined ? "no answer" : "no session"}</span>}
       {now !== null && !isLost && <span class={`badge role-${now.role}`}>{now.role}</span>}
+      {isReadOnly && <span class="badge">changes nothing</span>}
     </div>
   );
 }
@@ -56,10 +67,16 @@ function Mark(): JSX.Element {
   );
 }
 
-function Navigation({ chosen }: { readonly chosen: View }): JSX.Element {
+function Navigation({
+  shown,
+  chosen,
+}: {
+  readonly shown: readonly View[];
+  readonly chosen: View;
+}): JSX.Element {
   return (
     <nav class="frame-navigation" aria-label="Views">
-      {views.map(({ name, title }) => (
+      {shown.map(({ name, title }) => (
         <a key={name} href={hrefOf(name)} aria-current={name === chosen.name ? "page" : undefined}>
           {title}
         </a>

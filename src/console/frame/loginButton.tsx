@@ -2,6 +2,7 @@ import { useSignal } from "@preact/signals";
 import type { JSX } from "preact";
 import { DialogBox } from "../dialogBox.tsx";
 import { nameText } from "../nameText.ts";
+import { place } from "../pagePlace.ts";
 import { login, logIn, logOut } from "../pageSession.ts";
 
 /** Logs the page's session in, by the scheme `digest`, and out. */
@@ -10,6 +11,7 @@ export function LoginButton(): JSX.Element {
   const submit = (form: FormData): Promise<void> =>
     logIn({ name: String(form.get("name")), password: String(form.get("password")) });
   const name = login.value?.name;
+  const ensemble = place.value.gateway?.name;
   return (
     <>
       <button
@@ -23,7 +25,10 @@ export function LoginButton(): JSX.Element {
       </button>
       {isOpen.value && (
         <DialogBox title="Log in" action="Log in" onSubmit={submit} onClose={() => (isOpen.value = false)}>
-          <p>Znodes may ask for a name and a password (the scheme digest). They stay in this page.</p>
+          <p>
+            Znodes may ask for a name and a password (the scheme digest). They stay in this page
+            {ensemble === undefined ? "" : `, and go to ${ensemble} alone`}.
+          </p>
           <label>
             Name
             <input name="name" required autocomplete="username" />

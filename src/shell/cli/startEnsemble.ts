@@ -1,8 +1,10 @@
-import { fork, type ChildProcess } from "node:child_process";
 import { once } from "node:events";
-import { mkdir, open, writeFile } from "node:fs/promises";
-import { connect, createServer } from "node:net";
+import { mkdir, writeFile } from "node:fs/promises";
+import { createServer } from "node:net";
 import { join, resolve, sep } from "node:path";
+import { EnsembleStage } from "../breaking/ensembleStage.ts";
+import type { MemberPlan } from "../breaking/memberProcess.ts";
+import { openStagePort } from "../breaking/stagePort.ts";
 import { escapedPath } from "../config/correctedPath.ts";
 import { ExitCode } from "../exitCodes.ts";
 import { handleHangup, stopSignals } from "./signals.ts";
@@ -25,16 +27,10 @@ const firstConsolePort = 8080;
 const lookMs = 250;
 const patienceMs = 10_000;
 
-/** State that a server reports. */
-interface Status {
-  readonly mode: string;
-  readonly zxid: string;
-}
-
 /**
  * `zabra ensemble`: runs several servers on this machine, each in its own process and folder, and shows their
- * state in a table. A killed server is shown as gone. All servers end with this process. Resolves with the
- * exit code.
+ * state in a table. A killed server is shown as gone. The buttons of the consoles break them for real. All
+ * servers end with this process. Resolves with the exit code.
  */
 export async function runEnsemble(options: EnsembleOptions, out: NodeJS.WriteStream): Promise<ExitCode> {
   const wrong = await findBadPort(options);
@@ -43,17 +39,22 @@ export async function runEnsemble(options: EnsembleOptions, out: NodeJS.WriteStr
     return ExitCode.UNEXPECTED_ERROR;
   }
   const places = { clientHost: await clientHostOf(options), consolePorts: await consolePortsOf(options) };
-  const members = await Promise.all(
-    Array.from({ length: options.size }, (_, i) => StartedMember.start(i + 1, options, places)),
+  const plans = await Promise.all(
+    Array.from({ length: options.size }, (_, i) => prepareMember(i + 1, options, places)),
   );
-  const servers = members.map(({ port }) => `127.0.0.1:${port}`).join(",");
-  const consoles = places.consolePorts.map(urlOfConsole).join(" ");
+  const stage = new EnsembleStage(plans, places.consolePorts.map(urlOfConsole));
+  const stagePort = await openStagePort(stage);
+  stage.begin(stagePort.url);
+  const members = stage.processes;
+  const servers = plans.map(({ port }) => `127.0.0.1:${port}`).join(",");
+  const consoles = stage.consoles().join(" ");
   out.write(
     `connect string: ${servers}\nconsole: ${consoles}\nfolders and logs: ${resolve(options.folder)}\n`,
   );
   const stopping = new AbortController();
   let isStopped = false;
   const stop = (): void => {
+    stagePort.close();
     // The second signal kills the servers at once.
     for (const member of members) member.end(isStopped ? "SIGKILL" : "SIGTERM");
     isStopped = true;
@@ -71,10 +72,11 @@ export async function runEnsemble(options: EnsembleOptions, out: NodeJS.WriteStr
     if (!isStopped) stop();
   });
   const table = new Table(out);
-  while (!isStopped && members.some(({ isRunning }) => isRunning)) {
+  while (!isStopped && members.some(({ isRunning, mayReturn }) => isRunning || mayReturn)) {
     table.show(await Promise.all(members.map((member) => member.row())));
     await delay(lookMs, null, { signal: stopping.signal }).catch(() => undefined);
   }
+  stagePort.close();
   const late = setTimeout(() => members.forEach((member) => member.end("SIGKILL")), patienceMs);
   await Promise.all(members.map((member) => member.gone));
   clearTimeout(late);
@@ -150,82 +152,37 @@ export function programWords(): string[] {
   return script === process.execPath ? [] : [script];
 }
 
-/** The process of one server. */
-class StartedMember {
-  readonly sid: number;
-  readonly port: number;
-  readonly gone: Promise<unknown>;
-  readonly #process: ChildProcess;
-  isRunning = true;
-
-  private constructor(sid: number, port: number, child: ChildProcess) {
-    this.sid = sid;
-    this.port = port;
-    this.#process = child;
-    this.gone = once(child, "exit");
-    child.once("exit", () => (this.isRunning = false));
-  }
-
-  static async start(
-    sid: number,
-    { size, port, folder, defines }: EnsembleOptions,
-    { clientHost, consolePorts }: Places,
-  ): Promise<StartedMember> {
-    const own = join(resolve(folder), String(sid));
-    await mkdir(own, { recursive: true });
-    const lines = [
-      `dataDir=${escapedPath(own.replaceAll(sep, "/"))}`,
-      `clientPort=${port + sid - 1}`,
-      `clientPortAddress=${clientHost}`,
-      "tickTime=2000",
-      "initLimit=10",
-      "syncLimit=5",
-      "maxClientCnxns=0",
-      "4lw.commands.whitelist=*",
-      "zabra.console=true",
-      `zabra.consoles=${consolePorts.map(urlOfConsole).join()}`,
-      `admin.serverPort=${consolePorts[sid - 1] ?? 0}`,
-    ];
-    for (let i = 0; i < size; i++)
-      lines.push(`server.${i + 1}=127.0.0.1:${port + quorumPortsAbove + i}:${port + electionPortsAbove + i}`);
-    await writeFile(join(own, "myid"), `${sid}\n`);
-    await writeFile(join(own, "zoo.cfg"), `${lines.join("\n")}\n`);
-    const log = await open(join(own, "log"), "a");
-    // A forked process ends when its parent is gone, for whatever reason.
-    const [program, ...words] = [...programWords(), join(own, "zoo.cfg"), ...defines];
-    const child = fork(program, words, { stdio: ["ignore", log.fd, log.fd, "ipc"] });
-    await log.close();
-    return new StartedMember(sid, port + sid - 1, child);
-  }
-
-  end(signal: "SIGTERM" | "SIGKILL"): void {
-    if (!this.isRunning) return;
-    // On Windows, any signal ends a program at once. If its parent disconnects instead, the server stops in
-    // good order.
-    if (signal === "SIGTERM" && process.platform === "win32") this.#process.disconnect();
-    else this.#process.kill(signal);
-  }
-
-  async row(): Promise<string[]> {
-    const { mode, zxid } = this.isRunning ? await askStatus(this.port) : { mode: "gone", zxid: "" };
-    const epoch = zxid === "" ? "" : String(Number(BigInt(zxid) >> 32n));
-    return [String(this.sid), String(this.port), mode, epoch, zxid, String(this.#process.pid ?? "")];
-  }
-}
-
-/** Asks a server for its state with the word srvr, like any operator. */
-async function askStatus(port: number): Promise<Status> {
-  const socket = connect(port, "127.0.0.1");
-  const chunks: Buffer[] = [];
-  socket.on("data", (chunk: Buffer) => chunks.push(chunk));
-  socket.on("error", () => undefined);
-  socket.setTimeout(2000, () => socket.destroy());
-  socket.write("srvr");
-  await once(socket, "close").catch(() => undefined);
-  const text = Buffer.concat(chunks).toString();
+/** Writes the folder of one server. Returns what starts it. */
+async function prepareMember(
+  sid: number,
+  { size, port, folder, defines }: EnsembleOptions,
+  { clientHost, consolePorts }: Places,
+): Promise<MemberPlan> {
+  const own = join(resolve(folder), String(sid));
+  await mkdir(own, { recursive: true });
+  const lines = [
+    `dataDir=${escapedPath(own.replaceAll(sep, "/"))}`,
+    `clientPort=${port + sid - 1}`,
+    `clientPortAddress=${clientHost}`,
+    "tickTime=2000",
+    "initLimit=10",
+    "syncLimit=5",
+    "maxClientCnxns=0",
+    "4lw.commands.whitelist=*",
+    "zabra.console=true",
+    `zabra.consoles=${consolePorts.map(urlOfConsole).join()}`,
+    `admin.serverPort=${consolePorts[sid - 1] ?? 0}`,
+  ];
+  for (let i = 0; i < size; i++)
+    lines.push(`server.${i + 1}=127.0.0.1:${port + quorumPortsAbove + i}:${port + electionPortsAbove + i}`);
+  await writeFile(join(own, "myid"), `${sid}\n`);
+  await writeFile(join(own, "zoo.cfg"), `${lines.join("\n")}\n`);
   return {
-    mode: /^Mode: (.*)$/m.exec(text)?.[1] ?? (text === "" ? "starting" : "looking"),
-    zxid: /^Zxid: (.*)$/m.exec(text)?.[1] ?? "",
+    sid,
+    port: port + sid - 1,
+    peerPorts: [quorumPortsAbove, electionPortsAbove].map((above) => port + above + sid - 1),
+    words: [...programWords(), join(own, "zoo.cfg"), ...defines],
+    logFile: join(own, "log"),
   };
 }
 

@@ -4,6 +4,7 @@ import { gunzipSync } from "node:zlib";
 import type { PagePlace } from "../../core/stats/placeForm.ts";
 import type { HttpExchange, HttpRoutes } from "../http/httpRoutes.ts";
 import { sendText } from "../http/httpRoutes.ts";
+import { stageAddress } from "./stageAddress.ts";
 
 type Exchange = Pick<HttpExchange, "request" | "response">;
 
@@ -40,13 +41,14 @@ export function addPageRoutes(
   consoles: readonly string[],
   isReadOnly = false,
 ): void {
+  const breaking = isReadOnly ? undefined : stageAddress.url;
+  const others = breaking === undefined ? consoles : [...consoles, breaking];
+  const place: PagePlace = { isReadOnly, ...(breaking === undefined ? {} : { breaking }) };
   for (const name of pageFileNames)
     routes.on("GET", name === "index.html" ? path : `/${name}`, (exchange) =>
-      sendPageFile(exchange, name, consoles),
+      sendPageFile(exchange, name, others),
     );
-  routes.on("GET", "/place.json", ({ response }) =>
-    sendPageJson(response, { isReadOnly } satisfies PagePlace),
-  );
+  routes.on("GET", "/place.json", ({ response }) => sendPageJson(response, place));
 }
 
 /**

@@ -8,6 +8,7 @@ import { isKnownOrigin } from "../admin/crossSiteRequests.ts";
 import type { WebSocketPaths } from "../http/httpPort.ts";
 import type { OperationsSource } from "../http/operationsSource.ts";
 import { steadyMs } from "../../node/realTime.ts";
+import { refuseWebSocket } from "./ownPages.ts";
 import type { WebSocketDoor } from "./webSocketDoor.ts";
 
 /** The client protocol, and what the console shows. */
@@ -68,11 +69,7 @@ export class WebSocketGate implements WebSocketPaths {
     const text = `pages of ${shown} may not open WebSockets here; name their host in admin.hostNames`;
     const omitted = this.#lines.take(origin, steadyMs());
     if (omitted !== null) this.#source.log.warn({ omitted }, text);
-    const head = "HTTP/1.1 403 Forbidden\r\nContent-Type: text/plain; charset=utf-8\r\nConnection: close\r\n";
-    const length = Buffer.byteLength(text) + 1;
-    // The other end may never close its side.
-    socket.once("finish", () => socket.destroy());
-    socket.end(`${head}X-Content-Type-Options: nosniff\r\nContent-Length: ${length}\r\n\r\n${text}\n`);
+    refuseWebSocket(socket, 403, text);
   }
 
   close(): void {

@@ -1,0 +1,125 @@
+import { createServer, type IncomingMessage, type ServerResponse } from "node:http";
+import type { Socket } from "node:net";
+import { WebSocketServer, type WebSocket } from "ws";
+import {
+  memberActs,
+  type BreakOrder,
+  type StagedMember,
+  type StageState,
+} from "../../core/stats/breakForm.ts";
+import type { PagePlace } from "../../core/stats/placeForm.ts";
+import { errorText } from "../../core/thrown.ts";
+import { ZabraError } from "../../core/zabraError.ts";
+import { clearInterval, setInterval } from "../../node/realTime.ts";
+import { pageFileNames, sendPageFile, sendPageJson } from "../console/consoleFiles.ts";
+import { isLoopbackHost, isSecret, refuseWebSocket } from "../console/ownPages.ts";
+import { stageAddress } from "../console/stageAddress.ts";
+
+/** Servers that the buttons of the console may break. */
+export interface Stage {
+  /** URLs of the consoles that have the buttons. */
+  consoles(): readonly string[];
+  members(): Promise<readonly StagedMember[]>;
+  /** Carries out an order whose members exist. An order that changes nothing is no error. */
+  obey(order: BreakOrder): Promise<void>;
+}
+
+const orderBytesMax = 1024;
+/** Members also change by themselves, and by other hands. */
+const lookMs = 250;
+const refusal = "only the consoles of these servers may break them";
+
+/** Lets the consoles of a stage in, tells them its state, and passes their orders on. */
+export class StageDoor {
+  readonly #stage: Stage;
+  readonly #path: string;
+  readonly #pages = new WebSocketServer({ noServer: true, maxPayload: orderBytesMax });
+  readonly #http = createServer((_request, response) => response.writeHead(403).end(`${refusal}\n`));
+  readonly #page = createServer((request, response) => {
+    // The next request may find a server.
+    response.setHeader("Connection", "close");
+    sendPage(request, response).catch(() => response.destroy());
+  });
+
+  /** @param path The secret path of the WebSocket. */
+  constructor(stage: Stage, path: string) {
+    this.#stage = stage;
+    this.#path = path;
+    this.#http.on("upgrade", (request: IncomingMessage, socket: Socket, head: Buffer) => {
+      if (this.#knows(request)) this.#pages.handleUpgrade(request, socket, head, (web) => this.#serve(web));
+      else refuseWebSocket(socket, 403, refusal);
+    });
+  }
+
+  accept(socket: Socket): void {
+    this.#http.emit("connection", socket);
+  }
+
+  /** Serves a connection to a console in place of its server. */
+  standIn(socket: Socket): void {
+    this.#page.emit("connection", socket);
+  }
+
+  #knows({ url = "", headers: { host, origin = "" } }: IncomingMessage): boolean {
+    if (!isSecret(url, this.#path) || !isLoopbackHost(host) || !URL.canParse(origin)) return false;
+    const page = new URL(origin);
+    return (
+      isLoopbackHost(page.host) && this.#stage.consoles().some((each) => new URL(each).port === page.port)
+    );
+  }
+
+  #serve(web: WebSocket): void {
+    let told = "";
+    let error: string | undefined;
+    const tell = async (): Promise<void> => {
+      const members = await this.#stage.members();
+      const text = JSON.stringify({
+        members,
+        ...(error === undefined ? {} : { error }),
+      } satisfies StageState);
+      if (text === told || web.bufferedAmount > 0) return;
+      told = text;
+      web.send(text);
+    };
+    const obey = async (text: string): Promise<void> => {
+      error = undefined;
+      try {
+        await this.#stage.obey(orderOf(text, (await this.#stage.members()).length));
+      } catch (thrown) {
+        error = errorText(thrown);
+      }
+      await tell();
+    };
+    const timer = setInterval(() => void tell(), lookMs);
+    web.on("message", (data: Buffer) => void obey(data.toString()));
+    web.on("error", () => undefined);
+    web.on("close", () => clearInterval(timer));
+    void tell();
+  }
+}
+
+async function sendPage(request: IncomingMessage, response: ServerResponse): Promise<void> {
+  const name = request.url === "/" ? "index.html" : (request.url ?? "").slice(1);
+  const { url: breaking = "" } = stageAddress;
+  if (pageFileNames.includes(name)) await sendPageFile({ request, response }, name, [breaking]);
+  else if (name === "place.json") sendPageJson(response, { isReadOnly: false, breaking } satisfies PagePlace);
+  else response.destroy();
+}
+
+/** Reads an order for one of `size` members. Throws an error that says what is wrong with it. */
+function orderOf(text: string, size: number): BreakOrder {
+  const found: { do?: unknown; id?: unknown; other?: unknown } = Object(JSON.parse(text));
+  const member = (id: unknown): number => {
+    if (typeof id === "number" && Number.isInteger(id) && id >= 1 && id <= size) return id;
+    throw new ZabraError(`there is no member ${JSON.stringify(id)}`, `write a number from 1 to ${size}`);
+  };
+  const act = memberActs.find((each) => each === found.do);
+  if (act !== undefined) return { do: act, id: member(found.id) };
+  if (found.do !== "cut" && found.do !== "mend")
+    throw new ZabraError(
+      `there is no act ${JSON.stringify(found.do)}`,
+      `write ${memberActs.join(", ")}, cut or mend`,
+    );
+  if (found.id === found.other) throw new ZabraError("a line has two members", "write id and other");
+  return { do: found.do, id: member(found.id), other: member(found.other) };
+}

@@ -1,0 +1,38 @@
+import type { ClientWorld, ServerAddress } from "../../client/clientWorld.ts";
+import { foreignProtocol } from "../../client/lastingFault.ts";
+import { clearTimeout, setTimeout } from "../../node/realTime.ts";
+
+const answerMsMax = 2000;
+/** The answer to `cons` has a line for each client. */
+const answerBytesMax = 128 * 1024;
+
+/**
+ * Sends a four-letter word, and resolves with the answer. A long one is cut, and says so. Rejects with the
+ * reason if nothing comes.
+ */
+export function askWord(open: ClientWorld["open"], server: ServerAddress, word: string): Promise<string> {
+  return new Promise((resolve, reject) => {
+    const chunks: Uint8Array[] = [];
+    let bytes = 0;
+    const end = (reason: Error, isWhole = false): void => {
+      clearTimeout(timer);
+      link.drop();
+      const answer = Buffer.concat(chunks).subarray(0, answerBytesMax);
+      // An alert of TLS is no answer.
+      if (answer[0] === 0x15) reject(new Error(foreignProtocol(answer)));
+      else if (bytes === 0) reject(reason);
+      else resolve(`${answer.toString()}${isWhole ? "" : `\n(the rest is left out: ${reason.message})`}`);
+    };
+    const timer = setTimeout(() => end(new Error(`no answer within ${answerMsMax / 1000} s`)), answerMsMax);
+    const link = open(server, {
+      onBytes(chunk) {
+        chunks.push(chunk);
+        bytes += chunk.length;
+        if (bytes > answerBytesMax) end(new Error(`it is longer than ${answerBytesMax} bytes`));
+      },
+      onFrame: () => undefined,
+      onClosed: (reason) => end(reason, true),
+    });
+    link.send(Buffer.from(word));
+  });
+}

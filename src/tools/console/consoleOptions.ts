@@ -1,0 +1,101 @@
+import { ZabraError } from "../../core/zabraError.ts";
+import { connectionHelp, emptyForm, takeOption, type ConnectionForm } from "../connection/connectionForm.ts";
+import { serverDefault } from "../connection/openConnection.ts";
+
+/** A page moves to another server after two thirds of it. */
+const timeoutMsDefault = 10_000;
+
+export const consoleHelp = `Usage: zabra console [<ensemble>...] [options]
+
+Shows ensembles in the browser, Apache's too, without a change there. An ensemble is
+host:port[,host:port...][/path]: commas stand within one, and spaces between two.
+
+  zabra console zk1:2181,zk2:2181
+  zabra console a1:2181,a2:2181 b1:2281/app --for b1:2281/app --tls --auth-file logins
+
+It listens on 127.0.0.1 and prints its address. Whoever has that address has your logins.
+
+Options:
+  --port <number>         where it listens; any free port by default
+  --read                  refuse all changes; --read-only does so, too
+  --for <ensemble>        the options after it hold for this ensemble alone; others hold for all
+${connectionHelp.replace(String(emptyForm().timeoutMs), String(timeoutMsDefault))}
+`;
+
+export interface ConsoleOptions {
+  /** 0 for any free one. */
+  readonly port: number;
+  readonly onlyReads: boolean;
+  readonly ensembles: readonly (ConnectionForm & { readonly server: string })[];
+}
+
+/** An option of the connection, and where it stands. */
+interface Given {
+  readonly words: readonly string[];
+  /** The ensemble of the last `--for` before it. */
+  readonly owner: string | null;
+  /** Number of ensembles before it. */
+  readonly after: number;
+}
+
+/** Reads the words after `zabra console`. Throws a `ZabraError` that says what to write instead. */
+export function readConsoleOptions(words: readonly string[]): ConsoleOptions {
+  const names: string[] = [];
+  const given: Given[] = [];
+  let port = 0;
+  let onlyReads = false;
+  let owner: string | null = null;
+  for (let index = 0; index < words.length; index++) {
+    const word = words[index];
+    const [, name, joined] = /^--(port|for)(?:=(.*))?$/s.exec(word) ?? [];
+    if (name !== undefined) {
+      const value = joined ?? words.at(++index);
+      if (value === undefined) throw new ZabraError(`${word} needs a value after it`);
+      if (name === "port") port = portOf(value);
+      else given.push({ words: [], owner: (owner = value), after: names.length });
+    } else if (word === "--read") onlyReads = true;
+    else if (!word.startsWith("-")) names.push(word);
+    else {
+      const form = emptyForm();
+      const taken = takeOption(form, words.slice(index));
+      // What follows an equals sign may be a password.
+      if (taken === 0)
+        throw new ZabraError(`there is no option ${word.split("=")[0]}`, "see zabra console --help");
+      if (form.server !== undefined) names.push(form.server);
+      else given.push({ words: words.slice(index, index + taken), owner, after: names.length });
+      onlyReads ||= form.readOnly;
+      index += taken - 1;
+    }
+  }
+  if (names.length === 0) names.push(serverDefault);
+  checkOwners(names, given);
+  return { port, onlyReads, ensembles: names.map((name) => formOf(name, given)) };
+}
+
+function portOf(text: string): number {
+  if (/^\d{1,5}$/.test(text) && Number(text) <= 65_535) return Number(text);
+  throw new ZabraError(`--port is ${JSON.stringify(text)}`, "write a number from 0 to 65535");
+}
+
+/** Refuses a line that leaves open to which ensemble a login goes. */
+function checkOwners(names: readonly string[], given: readonly Given[]): void {
+  for (const { words, owner, after } of given) {
+    if (owner !== null && !names.includes(owner))
+      throw new ZabraError(
+        `--for ${owner} names no ensemble of this line`,
+        `write one of ${names.join(" ")}`,
+      );
+    if (words.length > 0 && after > 0 && after < names.length && owner === null)
+      throw new ZabraError(
+        `${words[0].split("=")[0]} stands between two ensembles`,
+        "write it at the end: there it holds for all, and after --for <ensemble> for one",
+      );
+  }
+}
+
+function formOf(server: string, given: readonly Given[]): ConsoleOptions["ensembles"][number] {
+  const form = { ...emptyForm(), timeoutMs: timeoutMsDefault };
+  for (const { words, owner } of given)
+    if (words.length > 0 && (owner === null || owner === server)) takeOption(form, words);
+  return { ...form, server };
+}

@@ -1,0 +1,53 @@
+import { visibleText } from "../../core/visibleText.ts";
+import { ZabraError } from "../../core/zabraError.ts";
+import { stopSignals } from "../../shell/cli/signals.ts";
+import { ExitCode } from "../../shell/exitCodes.ts";
+import { consoleHelp, readConsoleOptions } from "./consoleOptions.ts";
+import { GatewayPort } from "./gatewayPort.ts";
+import { ShownEnsemble } from "./shownEnsemble.ts";
+
+/** `zabra console`: serves the page for any ensembles until a signal comes. Resolves with the exit code. */
+export async function runConsole(words: readonly string[]): Promise<number> {
+  // Whoever has read the address may be gone, as with `| head`.
+  process.stdout.on("error", () => undefined);
+  if (words.includes("--help") || words.includes("-h")) {
+    process.stdout.write(consoleHelp);
+    return ExitCode.EXECUTION_FINISHED;
+  }
+  try {
+    const { port, onlyReads, ensembles: forms } = readConsoleOptions(words);
+    const ensembles = forms.map((form) => new ShownEnsemble(form));
+    const gateway = new GatewayPort(ensembles, onlyReads);
+    const url = await gateway.open(port);
+    try {
+      await checkAll(ensembles);
+      const stopped = new Promise((resolve) =>
+        stopSignals.forEach((signal) => process.once(signal, resolve)),
+      );
+      process.stdout.write(`console: ${url}\n`);
+      await stopped;
+    } finally {
+      gateway.close();
+    }
+    return ExitCode.EXECUTION_FINISHED;
+  } catch (error) {
+    if (!(error instanceof ZabraError)) throw error;
+    say(error.message);
+    return error.exitCode;
+  }
+}
+
+/**
+ * An outage is when somebody looks, so it costs a warning. Rejects with a `ZabraError` if no server answers
+ * at all, or if one refuses for good.
+ */
+async function checkAll(ensembles: readonly ShownEnsemble[]): Promise<void> {
+  const absences = (await Promise.all(ensembles.map((each) => each.check()))).filter((each) => each !== null);
+  if (absences.length === ensembles.length && !absences.some(({ answers }) => answers))
+    throw new ZabraError(absences.map(({ why }) => why).join(". "), "", { code: "FAILED" });
+  for (const { why } of absences) say(`${why}. The page shows how its servers are, and tries again`);
+}
+
+function say(text: string): void {
+  process.stderr.write(`zabra console: ${visibleText(text)}\n`);
+}
