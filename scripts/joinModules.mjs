@@ -28,6 +28,8 @@ function pageFiles() {
 const lateModules = new Set([
   join(root, "src", "shell", "server", "openHttpPorts.ts"),
   join(root, "src", "shell", "console", "webSocketDoor.ts"),
+  join(root, "src", "shell", "breaking", "stageDoor.ts"),
+  join(root, "src", "tools", "console", "runConsole.ts"),
   pageModule,
   join(root, "src", "testing", "startTestServer.ts"),
   join(root, "src", "tools", "runTool.ts"),

@@ -18,6 +18,9 @@ async function main(): Promise<number> {
       const { serve } = await import("./shell/cli/serve.ts");
       if (process.env["ZABRA_MEMBER_ADDRESS"])
         return serve(command, () => import("./shell/scaling/runScaled.ts"));
+      // Only a process that `zabra ensemble` has forked has both.
+      if (process.env["ZABRA_STAGE"] && process.send !== undefined)
+        return serve(command, () => import("./shell/breaking/stagedServer.ts"));
       return serve(command, () => import("./shell/server/server.ts"));
     }
     case "ensemble": {
@@ -58,6 +61,10 @@ async function main(): Promise<number> {
     case "observe": {
       const { runObserve } = await import("./tools/observe/runObserve.ts");
       return runObserve(command.words);
+    }
+    case "console": {
+      const { runConsole } = await import("./tools/console/runConsole.ts");
+      return runConsole(command.words);
     }
     case "status": {
       const { runStatus } = await import("./shell/cli/status.ts");

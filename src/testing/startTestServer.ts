@@ -1,12 +1,15 @@
 import "../shell/launch/refuseOldNode.ts";
 import "../core/disposeSymbol.ts";
 import type { Server as HttpServer } from "node:http";
+import type { Socket } from "node:net";
 import { anything, checkOptions, flag, text, type OptionKinds } from "../core/optionKinds.ts";
 import { errorText } from "../core/thrown.ts";
+import { stageAddress } from "../shell/console/stageAddress.ts";
 import { host, keys, port, startOptions, wholeNumber } from "../shell/server/startOptions.ts";
 import { checkAddress } from "./control/controlGate.ts";
 import { LatePort } from "./control/latePort.ts";
 import type { RemoteFault, RemoteServer, RemoteSpace } from "./control/remoteServer.ts";
+import type { EngineMember } from "./engine/engineMember.ts";
 import type { EngineOptions, FaultHit, SessionId, SessionInfo } from "./engine/engineTypes.ts";
 import { withLoosePorts } from "./engine/loosePorts.ts";
 import { serversMax } from "./engine/memberConfig.ts";
@@ -66,9 +69,7 @@ export async function startTestServer(options: TestServerOptions = {}): Promise<
     (await http).emit("connection", socket);
   });
   // The console is that of the first server that serves clients.
-  const consolePort = new LatePort("127.0.0.1", 0, (socket) =>
-    (engine.members.find(({ isServing }) => isServing) ?? engine.members[0]).admitHttp(socket),
-  );
+  const consolePort = new LatePort("127.0.0.1", 0, (socket) => serveConsole(engine.members, socket));
   const requestBytesMax = Number(ours.config?.["jute.maxbuffer"] ?? juteMaxBuffer);
   const hasConsole = ours.console === true;
   const server = new TestServer(engine, control, hasConsole ? consolePort : null, requestBytesMax);
@@ -101,6 +102,13 @@ export async function testServerAt(
   checkOptions("testServerAt", options, { token: optionKinds.token });
   const { reachServer } = await import("./control/remoteServer.ts");
   return reachServer(control, options?.token);
+}
+
+async function serveConsole(members: readonly EngineMember[], socket: Socket): Promise<void> {
+  const member =
+    members.find(({ isServing }) => isServing) ?? members.find(({ state }) => state === "running");
+  if (member === undefined && stageAddress.standIn !== undefined) stageAddress.standIn(socket);
+  else await (member ?? members[0]).admitHttp(socket);
 }
 
 export type {

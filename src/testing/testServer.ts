@@ -38,6 +38,10 @@ export interface TestServerMember {
   cut(other: number, options?: CutOptions): Promise<void>;
   /** Ends its isolation, and mends each of its lines that is cut. */
   rejoin(): Promise<void>;
+  /** @internal For the buttons of `zabra dev`. */
+  readonly state: EngineMember["state"];
+  /** @internal For the buttons of `zabra dev`. */
+  isCutFrom(other: number): boolean;
 }
 
 /** An open port. */
@@ -211,5 +215,9 @@ function memberOf(member: EngineMember, find: (id: number) => EngineMember): Tes
       member.cut(id, partingOf("cut", options));
     },
     rejoin: async () => member.rejoin(),
+    get state() {
+      return member.state;
+    },
+    isCutFrom: (other) => member.isCutFrom(other),
   };
 }

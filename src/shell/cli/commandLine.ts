@@ -71,7 +71,7 @@ export type Command =
   | { readonly kind: "status"; readonly file: string; readonly defines: readonly string[] }
   /** A client of a running server, with the words after its name. -D words before the name come first. */
   | { readonly kind: "tool"; readonly name: ToolName; readonly words: readonly string[] }
-  | { readonly kind: "observe"; readonly words: readonly string[] }
+  | { readonly kind: "observe" | "console"; readonly words: readonly string[] }
   | { readonly kind: "exit"; readonly exitCode: ExitCode };
 
 const SUBCOMMANDS = [
@@ -99,6 +99,8 @@ export async function parseCommand(words: readonly string[]): Promise<Command> {
   const defines = words.filter(isDefine);
   const rest = words.filter((word, index) => !isDefine(word, index));
   if (rest[0] === "observe") return { kind: "observe", words: [...defines, ...rest.slice(1)] };
+  // The place of a -D word says for which ensemble it holds.
+  if (rest[0] === "console") return { kind: "console", words: words.toSpliced(words.indexOf("console"), 1) };
   const plain = rest.every((word) => !word.startsWith("-")) && !SUBCOMMANDS.includes(rest.at(0) ?? "");
   if (plain) return { kind: "serve", positional: rest, options: {}, defines };
   const { parseWithOptions } = await import("./commanderOptions.ts");

@@ -77,6 +77,7 @@ function createParser(defines: readonly string[], found: (command: Command) => v
   parser
     .command("observe")
     .description("follow a running ensemble without a change there, and compare trees");
+  parser.command("console").description("show any ensembles in the browser, without a change there");
   for (const [name, help] of Object.entries(toolHelp)) parser.command(name).description(help);
   parser
     .command("version")

@@ -1,6 +1,9 @@
 import { once } from "node:events";
 import { fstatSync } from "node:fs";
 import { errorText } from "../../core/thrown.ts";
+import { DevStage, type StagedTestServer } from "../breaking/devStage.ts";
+import { openStagePort } from "../breaking/stagePort.ts";
+import { stageAddress } from "../console/stageAddress.ts";
 import { ExitCode, exitCodeOf } from "../exitCodes.ts";
 import type { MessageFirst, MessageFirstLog } from "../log/embeddingLog.ts";
 import { delay } from "../../node/realTime.ts";
@@ -20,12 +23,10 @@ export interface DevOptions {
 }
 
 /** A running test server, as src/testing/startTestServer.ts has it. */
-interface DevServer {
+interface DevServer extends StagedTestServer {
   readonly connectString: string;
   readonly control: string;
-  /** URL of the console. */
-  readonly console: string | null;
-  readonly servers: readonly { readonly id: number; readonly connectString: string }[];
+  readonly servers: readonly (StagedTestServer["servers"][number] & { readonly connectString: string })[];
   stop(): Promise<void>;
 }
 
@@ -49,10 +50,14 @@ export async function runDev(
   });
   const server = await Promise.race([starting, ended]);
   if (typeof server === "number") return server;
+  const stage = await openStagePort(new DevStage(server));
+  stageAddress.url = stage.url;
+  stageAddress.standIn = stage.standIn;
   const { connectString, control, console, servers } = server;
   const members = servers.map((each) => ({ id: each.id, connectString: each.connectString }));
   process.stdout.write(`${JSON.stringify({ connectString, control, console, servers: members })}\n`);
   const exitCode = await ended;
+  stage.close();
   await Promise.race([server.stop(), delay(patienceMs)]);
   return exitCode;
 }

@@ -117,7 +117,9 @@ class RemoteActs {
   }
 
   /** Returns the acts of one of the servers. The first one has the id 1. A space refuses each of them. */
-  server(id: number): Omit<TestServerMember, "connectString" | "isServing" | "isLeader"> {
+  server(
+    id: number,
+  ): Omit<TestServerMember, "connectString" | "isServing" | "state" | "isCutFrom" | "isLeader"> {
     const act = async (name: string): Promise<void> =>
       void (await this.#ask("POST", `/servers/${encodeURIComponent(id)}/${name}`));
     const silent = (name: string, options?: CutOptions): string =>

@@ -47,6 +47,7 @@ export class EngineMember {
   #server: Server | null = null;
   #inside: ServerInside | null = null;
   readonly #roleListeners: ((core: ZooKeeperServer) => void)[] = [];
+  readonly #httpSockets = new Set<Socket>();
   #clock = new MemberClock();
   #frameBytesMax = 0;
   #isPaused = false;
@@ -103,8 +104,10 @@ export class EngineMember {
 
   /** Serves a connection as one to its AdminServer. Closes it if there is none. */
   async admitHttp(socket: Socket): Promise<void> {
-    if (this.#server === null) socket.destroy();
-    else await this.#server.admitHttp(socket);
+    if (this.#server === null) return void socket.destroy();
+    this.#httpSockets.add(socket);
+    socket.once("close", () => this.#httpSockets.delete(socket));
+    await this.#server.admitHttp(socket);
   }
 
   /** Serves a client that has come by the port of a space. Closes it while the server does not run. */
@@ -248,6 +251,8 @@ export class EngineMember {
     if (this.#isPaused || this.#server === null) return;
     this.#isPaused = true;
     this.#clock.pause();
+    // A console would go on showing the role that it had.
+    for (const socket of this.#httpSockets) socket.destroy();
     this.#parts.net?.freeze(this.id);
     for (const wire of this.#parts.wires.of(this.id)) wire.freeze();
   }
@@ -269,6 +274,15 @@ export class EngineMember {
   /** Cuts it from one other member, until one of the two does `rejoin`. */
   cut(other: number, parting: Parting): void {
     this.#parts.net?.cut(this.id, other, parting);
+  }
+
+  isCutFrom(other: number): boolean {
+    return this.#parts.net?.areParted(this.id, other) === true;
+  }
+
+  get state(): "running" | "paused" | "stopped" {
+    if (this.#server === null) return "stopped";
+    return this.#isPaused ? "paused" : "running";
   }
 
   rejoin(): void {

@@ -141,6 +141,10 @@ export class MemberNet {
     this.#settleAll();
   }
 
+  areParted(one: number, other: number): boolean {
+    return this.#partings(one, other).length > 0;
+  }
+
   hasCutLine(member: number): boolean {
     return [...this.#cutLines.values()].some(({ members }) => members.includes(member));
   }

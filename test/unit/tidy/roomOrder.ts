@@ -51,6 +51,7 @@ export const roomOrder: readonly string[] = [
   "src/shell/console",
   "src/shell/server",
   "src/shell/scaling",
+  "src/shell/breaking",
   "src/shell/bench",
   "src/shell/cli",
   "src/shell/launch",
@@ -69,11 +70,14 @@ export const roomOrder: readonly string[] = [
   "src/tools/doctor",
   "src/tools/shell",
   "src/tools/observe",
+  "src/tools/console",
   "src/tools/runTool.ts",
   "src/tools/toolMain.ts",
 
   // The page in the browser.
   "src/console",
+  "src/console/breaking",
+  "src/console/gateway",
   "src/console/charts",
   "src/console/configuration",
   "src/console/ensemble",
