@@ -80,10 +80,11 @@ export class ClientSession {
   readonly hopeless: Promise<void>;
   /** Until when the session lives for certain. */
   readonly proof: SessionProof;
-  readonly #world: ClientWorld;
+  readonly world: ClientWorld;
   readonly #options: SessionOptions;
   readonly #servers: ServerList;
   readonly #entrance: Entrance;
+  readonly #listeners = new Set<(state: SessionState) => void>();
   #waiting = new Fifo<AnyCall>();
   #connection: ServerConnection | null = null;
   #state: SessionState = "connecting";
@@ -95,6 +96,7 @@ export class ClientSession {
   #password: Uint8Array = new Uint8Array(16);
   #timeoutMs: number;
   #lastZxid = 0n;
+  #lastXid = 0;
   /** Why the last connections were lost or refused. */
   #reasons: Error[] = [];
   /** Connections in a row that have failed for reasons that last. */
@@ -110,7 +112,7 @@ export class ClientSession {
   #drop: () => void = () => {};
 
   constructor(world: ClientWorld, options: SessionOptions, entrance: Entrance) {
-    this.#world = world;
+    this.world = world;
     this.#options = options;
     this.#entrance = entrance;
     this.#timeoutMs = options.sessionTimeoutMs;
@@ -138,6 +140,14 @@ export class ClientSession {
     return this.#state;
   }
 
+  get hasEnded(): boolean {
+    return this.#end !== null;
+  }
+
+  get isClosing(): boolean {
+    return this.#closing !== null;
+  }
+
   /** The timeout that the servers have granted, in ms. */
   get timeoutMs(): number {
     return this.#timeoutMs;
@@ -147,6 +157,12 @@ export class ClientSession {
   get lastReasons(): string {
     const texts = new Set(this.#reasons.map(({ message }) => message));
     return Array.from(texts).join("; ") || "none has answered yet";
+  }
+
+  /** Calls `listener` at each change of the state, until the function that it returns is called. */
+  onState(listener: (state: SessionState) => void): () => void {
+    this.#listeners.add(listener);
+    return () => void this.#listeners.delete(listener);
   }
 
   /** Sends a request as `send` does. `path` is for errors, as the caller wrote it. */
@@ -212,7 +228,7 @@ export class ClientSession {
   async #pause(ms: number): Promise<void> {
     if (this.#closing !== null) return;
     await new Promise<void>((resolve) => {
-      const cancel = this.#world.after(ms, resolve);
+      const cancel = this.world.after(ms, resolve);
       this.#wake = () => {
         cancel();
         resolve();
@@ -224,7 +240,7 @@ export class ClientSession {
   /** Uses one connection from its beginning to its end. */
   async #connectOnce(): Promise<void> {
     const connection = new ServerConnection(
-      this.#world,
+      this.world,
       this.#servers.take(),
       Math.max(welcomeMsMin, this.#options.sessionTimeoutMs / this.#servers.length),
       {
@@ -235,6 +251,7 @@ export class ClientSession {
         },
       },
     );
+    connection.lastXid = this.#lastXid;
     this.#drop = () => connection.drop(new Error("the session has ended"));
     try {
       await this.#enter(connection);
@@ -243,14 +260,20 @@ export class ClientSession {
     } catch (error) {
       connection.drop(asError(error));
     }
-    const sinceMs = this.#world.nowMs();
+    const sinceMs = this.world.nowMs();
     this.#note(await connection.ended);
+    this.#lastXid = connection.lastXid;
     this.#connection = null;
     // A server that drops each connection at once must not be asked without a pause.
-    if (this.#state !== "connecting" && this.#world.nowMs() - sinceMs > goodMs) this.#servers.wasGood();
+    if (this.#state !== "connecting" && this.world.nowMs() - sinceMs > goodMs) this.#servers.wasGood();
     if (this.#end !== null) return;
-    this.#state = "connecting";
     this.#keepUnanswered(connection.takeUnanswered());
+    if (this.#state !== "connecting") this.#become("connecting");
+  }
+
+  #become(state: SessionState): void {
+    this.#state = state;
+    for (const listener of this.#listeners) listener(state);
   }
 
   #note(reason: Error): void {
@@ -290,7 +313,7 @@ export class ClientSession {
 
   #connected(connection: ServerConnection): void {
     this.#connection = connection;
-    this.#state = this.#isReadOnly ? "read-only" : "connected";
+    this.#become(this.#isReadOnly ? "read-only" : "connected");
     this.#resolveOpened();
     if (this.#isReadOnly) void this.#leaveReadOnly(connection);
     const waiting = this.#waiting;
@@ -307,7 +330,7 @@ export class ClientSession {
       sessionId: 0n,
       passwd: new Uint8Array(16),
     };
-    const welcome = await findWritable(this.#world, this.#servers, request, connection.ended);
+    const welcome = await findWritable(this.world, this.#servers, request, connection.ended);
     if (welcome === null) return;
     this.#know(welcome);
     connection.drop(new Error("another server takes writes"));
@@ -340,13 +363,13 @@ export class ClientSession {
   #finish(reason: SessionEnd["reason"], error: ZooKeeperError): void {
     if (this.#end !== null) return;
     this.#end = { reason, error };
-    this.#state = reason;
     const connection = this.#connection;
     this.#wake();
     this.#drop();
     for (const call of [...(connection?.takeUnanswered() ?? []), ...this.#waiting]) call.fail(error);
     this.#waiting.clear();
     this.#resolveEnd(this.#end);
+    this.#become(reason);
   }
 }
 

@@ -38,6 +38,11 @@ export interface ConnectionEvents {
 export class ServerConnection {
   /** Resolves with the reason when the connection has ended. It never rejects. */
   readonly ended: Promise<Error>;
+  /**
+   * The number of the last request. The next connection of the session goes on from it: a follower finds the
+   * request for a transaction by session and number, and would take a late write for a new request.
+   */
+  lastXid = 0;
   readonly #world: ClientWorld;
   readonly #events: ConnectionEvents;
   readonly #link: Link;
@@ -56,7 +61,6 @@ export class ServerConnection {
   #end: (reason: Error) => void = () => {};
   #isWriting = false;
   #hasEnded = false;
-  #xid = 0;
   #timeoutMs: number;
   #sentMs: number;
   #heardMs: number;
@@ -176,7 +180,7 @@ export class ServerConnection {
   }
 
   #nextXid(): number {
-    return (this.#xid = (this.#xid + 1) & 0x7fffffff);
+    return (this.lastXid = (this.lastXid + 1) & 0x7fffffff);
   }
 
   #write(xid: number, type: OpCode, body: Pick<AnyCall, "write"> | null): void {
