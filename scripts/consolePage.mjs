@@ -10,27 +10,14 @@ const source = join(root, "src", "console");
 const target = join(root, "dist", "console");
 const clientModule = join(root, "src", "client", "browser", "browserClient.ts");
 
-/**
- * Joins a module and what it needs into one file for browsers, and returns the paths of the modules in it. `apart`
- * names modules that have a file of their own.
- */
-async function joinForBrowser(entry, file, output, apart = {}) {
+/** Joins a module and what it needs into one file for browsers, and returns the paths of the modules in it. */
+async function joinForBrowser(entry, file, output) {
   const bundle = await rolldown({
     cwd: root,
     platform: "browser",
     tsconfig: join(source, "tsconfig.json"),
     input: entry,
     transform: { target: "es2023", define: { "process.env.NODE_ENV": '"production"' } },
-    plugins: [
-      {
-        name: "modules apart",
-        async resolveId(id, importer) {
-          const found = await this.resolve(id, importer, { skipSelf: true });
-          const place = apart[found?.id ?? ""];
-          return place === undefined ? found : { id: place, external: true };
-        },
-      },
-    ],
   });
   const { output: chunks } = await bundle.write({ file, comments: false, codeSplitting: false, ...output });
   await bundle.close();
@@ -65,9 +52,8 @@ export async function makeConsolePage() {
   await joinStyles();
   return [
     ...(await joinForBrowser(clientModule, join(target, "client.js"), small)),
-    ...(await joinForBrowser(join(source, "main.tsx"), join(target, "console.js"), small, {
-      [clientModule]: "./client.js",
-    })),
+    // The console has its own copy of what it uses of the client, and so downloads none of the rest.
+    ...(await joinForBrowser(join(source, "main.tsx"), join(target, "console.js"), small)),
   ];
 }
 

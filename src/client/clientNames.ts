@@ -3,10 +3,12 @@ export type { AclEntry, AclForm } from "./aclForm.ts";
 export type { SessionEnd, SessionState } from "./clientSession.ts";
 export type { CreateModeName, Data } from "./createForm.ts";
 export type { FollowOptions, Found } from "./follow.ts";
-export type { HeldLock, LockOptions } from "./lock.ts";
+export type { HeldLock } from "./holding.ts";
+export type { LockOptions } from "./lock.ts";
 export type { EnsembleConfig, ReconfigureForm } from "./ensembleConfig.ts";
 export type { MultiOp, MultiResult } from "./multiForm.ts";
 export type { ReadOp, ReadResult } from "./multiForm.ts";
+export type { SessionEvent } from "./sessionEvents.ts";
 export type { Watch, WatchEvent } from "./watchReader.ts";
 export type {
   ClientSessionInfo,

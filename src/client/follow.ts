@@ -1,5 +1,6 @@
 import type { Stat } from "../../protocol/records/client.ts";
 import { Endable } from "./endable.ts";
+import { childOf, namesIn } from "./lostAnswers.ts";
 import { onAbort } from "./onAbort.ts";
 import { checkOptions, signal, type OptionKinds } from "../core/optionKinds.ts";
 import { placesIn } from "./queuePlace.ts";
@@ -53,9 +54,9 @@ export function followLeader(
 ): AsyncGenerator<Found | null, void, undefined> {
   const leader: Look = async (each) => {
     for (;;) {
-      const [first] = placesIn(await zk.children(path, each).catch(unless<string[]>(NoNodeError, [])));
+      const [first] = placesIn(await namesIn(zk, path, each.signal));
       if (first === undefined) return null;
-      const found = await read(zk, path === "/" ? `/${first}` : `${path}/${first}`, each);
+      const found = await read(zk, childOf(path, first), each);
       // Otherwise the leader has just gone.
       if (found !== null) return found;
     }

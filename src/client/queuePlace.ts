@@ -1,15 +1,11 @@
-import { toHexString } from "../../protocol/longs.ts";
+import { untilGone } from "./changedPaths.ts";
 import type { Data } from "./createForm.ts";
-import { onAbort } from "./onAbort.ts";
+import { again, childOf, createFolder, namesIn, newMark, remove, triesFor } from "./lostAnswers.ts";
 import type { ZooKeeper } from "./zooKeeper.ts";
-import { unless } from "./unless.ts";
-import { ConnectionLossError, NodeExistsError, NoNodeError, SessionExpiredError } from "./zooKeeperErrors.ts";
+import { ConnectionLossError, NoNodeError, SessionExpiredError } from "./zooKeeperErrors.ts";
 
 /** The znodes in a queue, also those of other libraries, end with the number that the servers add. */
 const numbered = /\d{10}$/;
-
-/** Places taken in this process. With the session's id, they make each name unique. */
-let placesTaken = 0;
 
 function numberOf(name: string): number {
   return Number(numbered.exec(name)?.[0]);
@@ -20,6 +16,18 @@ export function placesIn(children: readonly string[]): string[] {
   return children.filter((name) => numbered.test(name)).sort((a, b) => numberOf(a) - numberOf(b));
 }
 
+/** How a place differs from that of a lock without data. */
+export interface PlaceForm {
+  /** What the znode holds. */
+  readonly data?: Data | undefined;
+  /** What stands before the number. Apache Curator tells its recipes apart by it. */
+  readonly word?: string;
+  /** Tells whether this place waits for one before it. By default it waits for all. */
+  readonly waitsFor?: (name: string) => boolean;
+  /** A folder above that of the queue, which belongs to the recipe, too. */
+  readonly above?: string;
+}
+
 /**
  * A place in a queue of sessions: an ephemeral znode with a number. A lost answer leaves open whether the
  * znode was created. So its name has a mark, by which it is found again.
@@ -28,120 +36,86 @@ export class QueuePlace {
   readonly #zk: ZooKeeper;
   readonly #folder: string;
   readonly #mark: string;
-  readonly #data: Data;
+  readonly #form: PlaceForm;
   /** Znodes with the mark that are known. */
   #name: string | null = null;
   /** True if there may be others. */
   #isUncertain = false;
 
-  /** @param data What the znode holds. */
-  constructor(zk: ZooKeeper, folder: string, data: Data) {
+  constructor(zk: ZooKeeper, folder: string, form: PlaceForm = {}) {
     this.#zk = zk;
-    this.#data = data;
+    this.#form = form;
     this.#folder = folder;
     // Locks of Apache Curator have names of this form, so both may wait in one queue.
-    this.#mark = `_c_${toHexString(zk.session.id)}-${++placesTaken}-lock-`;
+    this.#mark = `_c_${newMark(zk)}-${form.word ?? "lock-"}`;
   }
 
-  /** Resolves with the path of the place when no other one is before it. */
-  async reachFront(signal: AbortSignal | undefined): Promise<string> {
+  /** Resolves with the path of the place when none is before it that it waits for. */
+  async reach(signal: AbortSignal | undefined): Promise<string> {
+    for (;;) {
+      const { path, before } = await this.look(signal);
+      const nearest = before.findLast(this.#form.waitsFor ?? (() => true));
+      if (nearest === undefined) return path;
+      await untilGone(this.#zk, this.#pathOf(nearest), signal);
+    }
+  }
+
+  /** Takes the place, also again if its znode is gone. Resolves with its path and the names before it. */
+  async look(signal: AbortSignal | undefined): Promise<{ path: string; before: string[] }> {
     for (;;) {
       signal?.throwIfAborted();
       if (this.#name === null) await this.#enter(signal);
-      const before = await this.#before(signal);
-      if (this.#name === null) continue;
-      if (before === null) return this.#pathOf(this.#name);
-      await this.#untilGone(this.#pathOf(before), signal);
+      const names = placesIn(await namesIn(this.#zk, this.#folder, signal));
+      const [own = null, ...others] = names.filter((name) => name.startsWith(this.#mark));
+      // The last create has succeeded, so those before it show, too.
+      for (const other of others) await remove(this.#zk, this.#pathOf(other));
+      this.#isUncertain = false;
+      this.#name = own;
+      if (own !== null) return { path: this.#pathOf(own), before: names.slice(0, names.indexOf(own)) };
     }
   }
 
   /** Gives the place up. Resolves when it is certain that no znode of it is left. */
   async leave(): Promise<void> {
+    const zk = this.#zk;
     try {
       if (this.#isUncertain) {
         // The servers do the writes of a session in order. After this one, which changes nothing, reads show
         // all before.
-        await this.#remove(`${this.#mark}none`);
-        const names = await this.#zk.children(this.#folder);
-        for (const name of names) if (name.startsWith(this.#mark)) await this.#remove(name);
+        await remove(zk, this.#pathOf(`${this.#mark}none`));
+        const names = await again(() => namesIn(zk, this.#folder, undefined));
+        for (const name of names) if (name.startsWith(this.#mark)) await remove(zk, this.#pathOf(name));
       } else if (this.#name !== null) {
-        await this.#remove(this.#name);
+        await remove(zk, this.#pathOf(this.#name));
       }
     } catch (error) {
-      // The znodes have gone with the session, or with their parent.
-      if (!(error instanceof SessionExpiredError) && !(error instanceof NoNodeError)) throw error;
+      // The znodes have gone with the session.
+      if (!(error instanceof SessionExpiredError)) throw error;
     }
     this.#name = null;
     this.#isUncertain = false;
   }
 
   #pathOf(name: string): string {
-    return this.#folder === "/" ? `/${name}` : `${this.#folder}/${name}`;
+    return childOf(this.#folder, name);
   }
 
   async #enter(signal: AbortSignal | undefined): Promise<void> {
     const path = this.#pathOf(this.#mark);
-    for (;;) {
+    const { data = "", above } = this.#form;
+    for (let tries = triesFor([data]); ;) {
       const wasUncertain = this.#isUncertain;
       this.#isUncertain = true;
       try {
-        const created = await this.#zk.create(path, this.#data, { mode: "ephemeral-sequential", signal });
+        const created = await this.#zk.create(path, data, { mode: "ephemeral-sequential", signal });
         this.#name = created.slice(created.lastIndexOf("/") + 1);
         this.#isUncertain = wasUncertain;
         return;
       } catch (error) {
-        if (error instanceof NoNodeError) await this.#createFolder(signal);
-        else if (!(error instanceof ConnectionLossError)) throw error;
-      }
-    }
-  }
-
-  /** Creates a container, which the servers delete when the last one has left. */
-  async #createFolder(signal: AbortSignal | undefined): Promise<void> {
-    try {
-      await this.#zk.create(this.#folder, "", { mode: "container", parents: true, signal });
-    } catch (error) {
-      if (!(error instanceof NodeExistsError) && !(error instanceof ConnectionLossError)) throw error;
-    }
-  }
-
-  /**
-   * Resolves with the name right before this place, or null if there is none. If the place itself is gone, it
-   * has no name any more.
-   */
-  async #before(signal: AbortSignal | undefined): Promise<string | null> {
-    const names = placesIn(
-      await this.#zk.children(this.#folder, { signal }).catch(unless<string[]>(NoNodeError, [])),
-    );
-    const [own, ...others] = names.filter((name) => name.startsWith(this.#mark));
-    // The last create has succeeded, so those before it show, too.
-    for (const other of others) await this.#remove(other);
-    this.#isUncertain = false;
-    this.#name = own ?? null;
-    return names[names.indexOf(own) - 1] ?? null;
-  }
-
-  async #untilGone(path: string, signal: AbortSignal | undefined): Promise<void> {
-    const watch = this.#zk.watch(path);
-    const stop = (): void => void watch.return();
-    const cancel = onAbort(signal, stop);
-    try {
-      if ((await this.#zk.exists(path, { signal })) === null) return;
-      for await (const { type } of watch) if (type === "deleted" || type === "missed") return;
-    } finally {
-      cancel();
-      stop();
-    }
-  }
-
-  /** Deletes a znode, if it is there. That may be asked twice. */
-  async #remove(name: string): Promise<void> {
-    for (;;) {
-      try {
-        return await this.#zk.delete(this.#pathOf(name));
-      } catch (error) {
-        if (error instanceof NoNodeError) return;
-        if (!(error instanceof ConnectionLossError)) throw error;
+        if (error instanceof ConnectionLossError && --tries > 0) continue;
+        if (!(error instanceof NoNodeError)) throw error;
+        if (above !== undefined) await createFolder(this.#zk, above, "container", signal);
+        await createFolder(this.#zk, this.#folder, "container", signal);
       }
     }
   }

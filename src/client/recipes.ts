@@ -1,3 +1,14 @@
-export { elect } from "./lock.ts";
+export { barrier, type Barrier } from "./barrier.ts";
+export { counter, type Counter } from "./counter.ts";
+export { doubleBarrier, type DoubleBarrierOptions, type EnteredBarrier } from "./doubleBarrier.ts";
 export { follow, followLeader } from "./follow.ts";
-export { lock } from "./lock.ts";
+export { joinGroup, type GroupOptions } from "./joinGroup.ts";
+export { keepSession, type KeepOptions, type KeptSession } from "./keptSession.ts";
+export { leaderLatch } from "./leaderLatch.ts";
+export { elect, lock } from "./lock.ts";
+export { queue, type Queue, type QueueOptions, type TakenItem } from "./queue.ts";
+export { readLock, writeLock } from "./readWriteLock.ts";
+export { semaphore, type SemaphoreOptions } from "./semaphore.ts";
+export { writeOnce, type WriteOnceOptions } from "./writeOnce.ts";
+export { cacheChildren, cacheTree } from "./znodeCache.ts";
+export type { CacheChange, CacheOptions, ZnodeCache } from "./znodeCache.ts";

@@ -4,7 +4,7 @@ import { aclEntries, aclOf, type AclEntry, type AclForm } from "./aclForm.ts";
 import type { AskedType, RecordOf, ReplyOf } from "./call.ts";
 import { fullPath, shownPath } from "./chroot.ts";
 import { checkLogin, type LoginForm } from "./connectionLogin.ts";
-import type { ClientSession, SessionEnd } from "./clientSession.ts";
+import type { ClientSession, SessionEnd, SessionState } from "./clientSession.ts";
 import type { ClientWatches } from "./clientWatches.ts";
 import { bytesOf, createOp, isSequential, type Data } from "./createForm.ts";
 import { deleteTree } from "./deleteTree.ts";
@@ -42,6 +42,7 @@ import {
   type VersionOptions,
   type WatchOptions,
 } from "./requestOptions.ts";
+import { listen, type SessionEvent } from "./sessionEvents.ts";
 import type { Watch } from "./watchReader.ts";
 import { BadArgumentsError, NodeExistsError, NoNodeError, ZooKeeperError } from "./zooKeeperErrors.ts";
 
@@ -93,6 +94,16 @@ export class ZooKeeper {
   /** Resolves when the session has ended, with the reason. It never rejects. */
   get closed(): Promise<SessionEnd> {
     return this.#session.ended;
+  }
+
+  /**
+   * Calls `listener` each time that the session comes into a state, or into any for `"state"`. The state is
+   * `"connecting"` while a connection is lost. The first connection is there before anybody can listen.
+   * Returns a function that removes the listener, as `signal` does.
+   */
+  on(event: SessionEvent, listener: (state: SessionState) => void, options?: RequestOptions): () => void {
+    checkOptions("on", options, requestKinds);
+    return listen(this.#session, event, listener, options?.signal);
   }
 
   /**

@@ -3,7 +3,9 @@ import { runInThisContext } from "node:vm";
 import { expect } from "chai";
 import { startTestServer } from "../../src/index.ts";
 
-const manual = readFileSync(new URL("../../docs/client.md", import.meta.url), "utf8");
+const manual = ["client.md", "client/recipes.md"]
+  .map((page) => readFileSync(new URL(`../../docs/${page}`, import.meta.url), "utf8"))
+  .join("\n");
 const examples = Array.from(manual.matchAll(/^```js\n(.*?)^```/gms), ([, code]) => code);
 
 /** Runs an example with the server at `place`. Resolves with the lines that it prints. */

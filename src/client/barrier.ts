@@ -1,0 +1,46 @@
+import { until } from "./changedPaths.ts";
+import { parentOf } from "./lostAnswers.ts";
+import { checkOptions } from "../core/optionKinds.ts";
+import { checkRecipe } from "./recipeCall.ts";
+import { requestKinds, type RequestOptions } from "./requestOptions.ts";
+import { unless } from "./unless.ts";
+import { writeOnce } from "./writeOnce.ts";
+import type { ZooKeeper } from "./zooKeeper.ts";
+import { NodeExistsError, NoNodeError } from "./zooKeeperErrors.ts";
+
+/** A znode that holds others up for as long as it exists. Calls reject when the session ends first. */
+export interface Barrier {
+  /** Creates the znode, unless it is there. It outlasts the session. */
+  raise(options?: RequestOptions): Promise<void>;
+  /** Deletes the znode, if it is there. All who wait go on. */
+  lift(options?: RequestOptions): Promise<void>;
+  /** Resolves when the barrier is lifted, even if it is raised again at once. */
+  wait(options?: RequestOptions): Promise<void>;
+}
+
+/** Returns the barrier at a path, as Curator's DistributedBarrier has it. It sends nothing yet. */
+export function barrier(zk: ZooKeeper, path: string): Barrier {
+  checkRecipe("barrier", zk, path, {}, {});
+  // A write that is just repeated could undo what another one has done meanwhile.
+  const receipts = parentOf(path);
+  /** Resolves with the czxid of the barrier that is up. The server of this session may be behind. */
+  const present = async (signal: AbortSignal | undefined): Promise<bigint | undefined> =>
+    (await Promise.all([zk.sync({ signal }), zk.exists(path, { signal })]))[1]?.czxid;
+  return {
+    async raise(options = {}) {
+      checkOptions("raise", options, requestKinds);
+      await writeOnce(zk, [{ create: path }], { ...options, receipts }).catch(unless(NodeExistsError, null));
+    },
+    async lift(options = {}) {
+      checkOptions("lift", options, requestKinds);
+      if ((await present(options.signal)) === undefined) return;
+      await writeOnce(zk, [{ delete: path }], { ...options, receipts }).catch(unless(NoNodeError, null));
+    },
+    async wait(options = {}) {
+      checkOptions("wait", options, requestKinds);
+      const czxid = await present(options.signal);
+      if (czxid === undefined) return;
+      await until(zk, [path], options.signal, async () => (await zk.exists(path, options))?.czxid !== czxid);
+    },
+  };
+}

@@ -1,0 +1,76 @@
+import { onAbort } from "./onAbort.ts";
+import type { Watch } from "./watchReader.ts";
+import type { ZooKeeper } from "./zooKeeper.ts";
+
+/** Most paths that are kept for a reader. More count as missed. */
+const pathsMax = 100_000;
+
+/** Collects the events of watches while their reader is busy, so that many events cost it one look. */
+export class ChangedPaths {
+  readonly #watches: readonly Watch[];
+  /** Null if anything may have changed. */
+  #paths: Set<string> | null = new Set();
+  #end: { readonly error: unknown } | null = null;
+  #wake = (): void => {};
+
+  constructor(zk: ZooKeeper, paths: readonly string[], recursive: boolean) {
+    this.#watches = paths.map((path) => zk.watch(path, { recursive }));
+    for (const watch of this.#watches) this.#collect(zk, watch).catch((error: unknown) => this.stop(error));
+  }
+
+  /**
+   * Waits for a change. Resolves with the paths that have changed since the last call, or with null if some
+   * were missed. Rejects when the session has ended.
+   */
+  async next(signal: AbortSignal | undefined): Promise<ReadonlySet<string> | null> {
+    const cancel = onAbort(signal, () => this.#wake());
+    if (this.#paths?.size === 0 && this.#end === null && signal?.aborted !== true)
+      await new Promise<void>((resolve) => (this.#wake = resolve));
+    cancel();
+    signal?.throwIfAborted();
+    if (this.#end !== null) throw this.#end.error;
+    const paths = this.#paths;
+    this.#paths = new Set();
+    return paths;
+  }
+
+  /** Removes the watches. `next` rejects with `error` from now on. */
+  stop(error?: unknown): void {
+    this.#end ??= { error };
+    for (const watch of this.#watches) void watch.return();
+    this.#wake();
+  }
+
+  async #collect(zk: ZooKeeper, watch: Watch): Promise<void> {
+    for await (const { type, path } of watch) {
+      if (type === "missed" || this.#paths?.size === pathsMax) this.#paths = null;
+      this.#paths?.add(path);
+      this.#wake();
+    }
+    if (this.#end === null) throw (await zk.closed).error;
+  }
+}
+
+/** Looks now, and after each change of some znodes or their lists of children, until it finds something. */
+export async function until<T>(
+  zk: ZooKeeper,
+  paths: readonly string[],
+  signal: AbortSignal | undefined,
+  look: () => Promise<T | null | false>,
+): Promise<T> {
+  const changed = new ChangedPaths(zk, paths, false);
+  try {
+    for (;;) {
+      const found = await look();
+      if (found !== null && found !== false) return found;
+      await changed.next(signal);
+    }
+  } finally {
+    changed.stop();
+  }
+}
+
+/** Resolves when a znode does not exist. */
+export async function untilGone(zk: ZooKeeper, path: string, signal: AbortSignal | undefined): Promise<void> {
+  await until(zk, [path], signal, async () => (await zk.exists(path, { signal })) === null);
+}

@@ -1,0 +1,108 @@
+import { inTurn } from "./inTurn.ts";
+import { createFolder } from "./lostAnswers.ts";
+import { checkOptions, shown } from "../core/optionKinds.ts";
+import { QueuePlace } from "./queuePlace.ts";
+import { checkRecipe } from "./recipeCall.ts";
+import { requestKinds, type RequestOptions } from "./requestOptions.ts";
+import { unless } from "./unless.ts";
+import { writeOnce } from "./writeOnce.ts";
+import type { ZooKeeper } from "./zooKeeper.ts";
+import { BadVersionError, NoNodeError } from "./zooKeeperErrors.ts";
+
+/**
+ * A whole number of 64 bits that sessions share. It begins at 0. A change is done exactly once, also when
+ * answers are lost. Only the end of the session or `signal` leaves open whether it is done.
+ */
+export interface Counter {
+  /** Resolves with the value, which shows each change that was complete before the call. */
+  get(options?: RequestOptions): Promise<bigint>;
+  /** Adds a number, by default 1, and resolves with the sum. Rejects with a RangeError beyond 64 bits. */
+  add(amount?: bigint | number, options?: RequestOptions): Promise<bigint>;
+  /** Sets the value if it is the expected one. Resolves with false if it is another. */
+  compareAndSet(
+    expected: bigint | number,
+    value: bigint | number,
+    options?: RequestOptions,
+  ): Promise<boolean>;
+}
+
+/** After others were quicker that often, a change waits in a queue for its turn. */
+const racesMax = 3;
+
+/** Returns the counter at a path, as Curator's DistributedAtomicLong has it. It sends nothing yet. */
+export function counter(zk: ZooKeeper, path: string): Counter {
+  checkRecipe("counter", zk, path, {}, {});
+  return {
+    async get(options = {}) {
+      checkOptions("get", options, requestKinds);
+      return (await read(zk, path, options.signal))?.value ?? 0n;
+    },
+    async add(amount = 1, options = {}) {
+      checkOptions("add", options, requestKinds);
+      const step = whole("amount", amount);
+      return (await change(zk, path, options.signal, (value) => value + step)) + step;
+    },
+    async compareAndSet(expected, value, options = {}) {
+      checkOptions("compareAndSet", options, requestKinds);
+      const [from, to] = [whole("expected", expected), whole("value", value)];
+      return (await change(zk, path, options.signal, (found) => (found === from ? to : null))) === from;
+    },
+  };
+}
+
+function whole(name: string, value: bigint | number): bigint {
+  if (typeof value === "bigint" || Number.isSafeInteger(value)) return BigInt(value);
+  throw new TypeError(`${name} is ${shown(value)}; write a whole number or a bigint`);
+}
+
+async function read(
+  zk: ZooKeeper,
+  path: string,
+  signal: AbortSignal | undefined,
+): Promise<{ value: bigint; version: number } | null> {
+  const asked = [zk.sync({ signal }), zk.get(path, { signal }).catch(unless(NoNodeError, null))] as const;
+  const [, found] = await Promise.all(asked);
+  if (found === null) return null;
+  const { data, stat } = found;
+  if (data.length !== 0 && data.length !== 8)
+    throw new TypeError(`${path} holds ${data.length} bytes, and a counter has 8; choose another path`);
+  const value = data.length === 0 ? 0n : new DataView(data.buffer, data.byteOffset).getBigInt64(0);
+  return { value, version: stat.version };
+}
+
+/** Writes what `next` makes of the value, unless that is null. Resolves with the value before. */
+function change(
+  zk: ZooKeeper,
+  path: string,
+  signal: AbortSignal | undefined,
+  next: (value: bigint) => bigint | null,
+): Promise<bigint> {
+  return inTurn(zk, path, signal, async () => {
+    const turn = new QueuePlace(zk, path);
+    try {
+      for (let races = 0; ; races++) {
+        if (races === racesMax) await turn.reach(signal);
+        const found = await read(zk, path, signal);
+        const value = found?.value ?? 0n;
+        const wanted = next(value);
+        if (wanted === null) return value;
+        if (BigInt.asIntN(64, wanted) !== wanted)
+          throw new RangeError(`the counter ${path} cannot hold ${wanted}: it has 64 bits`);
+        if (found === null) {
+          // Another client may create it meanwhile with a value, so it is read again.
+          await createFolder(zk, path, "persistent", signal);
+          continue;
+        }
+        const data = new Uint8Array(8);
+        new DataView(data.buffer).setBigInt64(0, wanted);
+        const written = writeOnce(zk, [{ set: path, data, version: found.version }], {
+          receipts: path,
+          signal,
+        });
+        if ((await written.catch(unless(BadVersionError, false))) !== false) return value;
+      }
+    } finally {
+      turn.leave().catch(() => {});
+    }
+  });
+}

@@ -1,0 +1,41 @@
+import { until } from "./changedPaths.ts";
+import { fullPath } from "./chroot.ts";
+import { holdPlace, type HeldLock } from "./holding.ts";
+import type { LockOptions } from "./lock.ts";
+import { childOf, newMark } from "./lostAnswers.ts";
+import { NamedPlace } from "./namedPlace.ts";
+import { data, signal as signalKind, type OptionKinds } from "../core/optionKinds.ts";
+import { checkRecipe } from "./recipeCall.ts";
+import type { ZooKeeper } from "./zooKeeper.ts";
+
+export interface GroupOptions extends LockOptions {
+  /** The name of the member's znode. By default it is one that no other member has. */
+  readonly id?: string;
+}
+
+const groupKinds: OptionKinds<GroupOptions> = {
+  id: {
+    takes: (id) => typeof id === "string" && /^[^/]+$/.test(id),
+    write: 'a name without a slash, such as "web-1"',
+  },
+  data,
+  signal: signalKind,
+};
+
+/**
+ * Makes this session a member of a group, such as the instances of a service, until `release` or `lost`.
+ * `cacheChildren` shows the members with their data, and `zk.set(member.path, …)` changes it. While another
+ * member has the id, such as this process before a restart, the call waits. Rejects as `lock` does.
+ */
+export async function joinGroup(zk: ZooKeeper, path: string, options: GroupOptions = {}): Promise<HeldLock> {
+  checkRecipe("joinGroup", zk, path, options, groupKinds);
+  const place = new NamedPlace(zk, fullPath(childOf(path, options.id ?? newMark(zk)), ""));
+  const reach = (signal: AbortSignal | undefined): Promise<string> =>
+    until(
+      zk,
+      [place.path],
+      signal,
+      async () => (await place.enter(options.data ?? "", signal)) && place.path,
+    );
+  return holdPlace(zk, "member", { reach, leave: () => place.leave() }, options.signal);
+}

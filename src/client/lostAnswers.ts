@@ -1,0 +1,64 @@
+import { toHexString } from "../../protocol/longs.ts";
+import { requestBytesUsual } from "./call.ts";
+import { bytesOf, type Data } from "./createForm.ts";
+import { unless } from "./unless.ts";
+import type { ZooKeeper } from "./zooKeeper.ts";
+import { ConnectionLossError, NodeExistsError, NoNodeError } from "./zooKeeperErrors.ts";
+
+/** How often a write with a caller's data is sent. The data may be why the connections are lost. */
+const triesMax = 16;
+
+/** Marks made in this process. With the session's id, they make each one unique. */
+let marksMade = 0;
+
+/** Returns a part of a name that no other znode has. */
+export function newMark(zk: ZooKeeper): string {
+  return `${toHexString(zk.session.id)}-${++marksMade}`;
+}
+
+export function childOf(folder: string, name: string): string {
+  return folder === "/" ? `/${name}` : `${folder}/${name}`;
+}
+
+export function parentOf(path: string): string {
+  return path.slice(0, Math.max(1, path.lastIndexOf("/")));
+}
+
+/** Tells how often a write with this data may be sent: once if servers usually take nothing so long. */
+export function triesFor(data: readonly Data[]): number {
+  return data.reduce((sum, each) => sum + bytesOf(each).length, 0) > requestBytesUsual ? 1 : triesMax;
+}
+
+/** Sends a short request until it has an answer. It must do no harm if the servers do it twice. */
+export async function again<T>(send: () => Promise<T>): Promise<T> {
+  for (;;) {
+    try {
+      return await send();
+    } catch (error) {
+      if (!(error instanceof ConnectionLossError)) throw error;
+    }
+  }
+}
+
+/** Deletes a znode, if it is there. Nobody else may create one of that name meanwhile. */
+export function remove(zk: ZooKeeper, path: string): Promise<void> {
+  return again(() => zk.delete(path)).catch(unless(NoNodeError, undefined));
+}
+
+/** Creates a folder with its parents, unless it is there. The servers delete a container that is left empty. */
+export async function createFolder(
+  zk: ZooKeeper,
+  path: string,
+  mode: "container" | "persistent",
+  signal: AbortSignal | undefined,
+): Promise<void> {
+  await again(() => zk.create(path, "", { mode, parents: true, signal }))
+    .catch(unless(NodeExistsError, path))
+    // A container above it has just gone. The caller comes again.
+    .catch(unless(NoNodeError, path));
+}
+
+/** Resolves with the names of the children, or with none if the folder is missing. */
+export function namesIn(zk: ZooKeeper, folder: string, signal: AbortSignal | undefined): Promise<string[]> {
+  return zk.children(folder, { signal }).catch(unless<string[]>(NoNodeError, []));
+}

@@ -1,0 +1,100 @@
+import type { Data } from "./createForm.ts";
+import { again, childOf, createFolder, parentOf, remove, triesFor } from "./lostAnswers.ts";
+import type { MultiOp } from "./multiForm.ts";
+import type { ZooKeeper } from "./zooKeeper.ts";
+import { ConnectionLossError, NodeExistsError, NoNodeError, SessionExpiredError } from "./zooKeeperErrors.ts";
+
+/** The czxids of the znodes that belong to a place. Several places of a session may want one name. */
+const owned = new WeakMap<ZooKeeper, Set<bigint>>();
+
+/**
+ * An ephemeral znode with a given name, which others may want, too. After a lost answer its owner tells
+ * whether the create was done. A delete is never just repeated: the name may belong to another one by then.
+ */
+export class NamedPlace {
+  readonly path: string;
+  readonly #zk: ZooKeeper;
+  readonly #owned: Set<bigint>;
+  #czxid: bigint | null = null;
+  /** True if a write may have been done that no read has shown. */
+  #isUncertain = false;
+
+  constructor(zk: ZooKeeper, path: string) {
+    this.#zk = zk;
+    this.path = path;
+    this.#owned = owned.get(zk) ?? new Set();
+    owned.set(zk, this.#owned);
+  }
+
+  /**
+   * Creates the znode, and a missing folder as a container. Resolves with false if another one has the name,
+   * or if the znode `needed` is missing.
+   */
+  async enter(data: Data, signal: AbortSignal | undefined, needed?: string): Promise<boolean> {
+    const checks = needed === undefined ? [] : [{ check: needed }];
+    const ops: MultiOp[] = [...checks, { create: this.path, data, mode: "ephemeral" }];
+    for (let tries = triesFor([data]); ;) {
+      const wasUncertain = this.#isUncertain;
+      this.#isUncertain = true;
+      try {
+        await this.#zk.multi(ops, { signal });
+        return await this.#isOwn(signal);
+      } catch (error) {
+        if (error instanceof ConnectionLossError && --tries > 0) continue;
+        if (!(error instanceof NodeExistsError) && !(error instanceof NoNodeError)) throw error;
+        this.#isUncertain = wasUncertain;
+        if (error instanceof NodeExistsError) return this.#mayExist && this.#isOwn(signal);
+        if (error.path === needed) return this.leave().then(() => false);
+        await createFolder(this.#zk, parentOf(this.path), "container", signal);
+      }
+    }
+  }
+
+  /** Gives the place up. Resolves when it is certain that its znode is gone. */
+  async leave(): Promise<void> {
+    try {
+      await this.leaveWith([]);
+    } catch (error) {
+      // The znode has gone with the session, or somebody has deleted it.
+      if (!(error instanceof SessionExpiredError) && !(error instanceof NoNodeError)) throw error;
+    }
+  }
+
+  /** Deletes the znode and does `ops`, all or nothing. Resolves with false if the znode was gone before. */
+  async leaveWith(ops: readonly MultiOp[]): Promise<boolean> {
+    let wasSent = false;
+    while (this.#mayExist) {
+      // After this write, which changes nothing, reads show all writes of the session before it.
+      if (this.#isUncertain) await remove(this.#zk, childOf(this.path, "none"));
+      if (!(await again(() => this.#isOwn(undefined)))) break;
+      wasSent = true;
+      try {
+        await this.#zk.multi([{ delete: this.path }, ...ops]);
+        this.#own(null);
+      } catch (error) {
+        if (!(error instanceof ConnectionLossError)) throw error;
+        this.#isUncertain = true;
+      }
+    }
+    return wasSent;
+  }
+
+  get #mayExist(): boolean {
+    return this.#isUncertain || this.#czxid !== null;
+  }
+
+  /** Looks whose the znode is. This place takes one of its session that belongs to no other place. */
+  async #isOwn(signal: AbortSignal | undefined): Promise<boolean> {
+    const stat = await this.#zk.exists(this.path, { signal });
+    this.#own(null);
+    if (stat?.ephemeralOwner === this.#zk.session.id && !this.#owned.has(stat.czxid)) this.#own(stat.czxid);
+    return this.#czxid !== null;
+  }
+
+  #own(czxid: bigint | null): void {
+    if (this.#czxid !== null) this.#owned.delete(this.#czxid);
+    if (czxid !== null) this.#owned.add(czxid);
+    this.#czxid = czxid;
+    this.#isUncertain = false;
+  }
+}

@@ -1,0 +1,44 @@
+import type { ClientSession, SessionState } from "./clientSession.ts";
+import { onAbort } from "./onAbort.ts";
+import { shown } from "../core/optionKinds.ts";
+
+/** What `zk.on` tells of: one state, or each change. */
+export type SessionEvent = SessionState | "state";
+
+const events = ["state", "connecting", "connected", "read-only", "closed", "expired", "auth-failed"];
+
+/** Our names for the events of node-zookeeper-client. */
+const meant = new Map([
+  ["disconnected", "connecting"],
+  ["connectedReadOnly", "read-only"],
+  ["authenticationFailed", "auth-failed"],
+]);
+
+/** Calls a listener of the caller soon. What it throws is an unhandled rejection, and harms nothing here. */
+export function tell<T>(listener: ((value: T) => unknown) | undefined, value: T): void {
+  if (listener !== undefined) void Promise.resolve(value).then(listener);
+}
+
+/** Does what `zk.on` says. Throws a TypeError that says what to write instead. */
+export function listen(
+  session: ClientSession,
+  event: SessionEvent,
+  listener: (state: SessionState) => void,
+  signal: AbortSignal | undefined,
+): () => void {
+  if (!events.includes(event)) {
+    const write = meant.has(event) ? shown(meant.get(event)) : `one of ${events.join(", ")}`;
+    throw new TypeError(`a session has no event ${shown(event)}; write ${write}`);
+  }
+  if (typeof listener !== "function")
+    throw new TypeError(`the listener is ${shown(listener)}; write a function`);
+  const stop = session.onState((state) => {
+    if (event === "state" || event === state) tell(listener, state);
+  });
+  if (signal?.aborted === true) stop();
+  const cancel = onAbort(signal, stop);
+  return () => {
+    stop();
+    cancel();
+  };
+}

@@ -1,0 +1,63 @@
+import { bytesOf } from "./createForm.ts";
+import { again, childOf, createFolder, newMark, remove, triesFor } from "./lostAnswers.ts";
+import { multiOps, type MultiOp, type MultiResult } from "./multiForm.ts";
+import { signal as signalKind, text, type OptionKinds } from "../core/optionKinds.ts";
+import { checkRecipe } from "./recipeCall.ts";
+import type { RequestOptions } from "./requestOptions.ts";
+import { unless } from "./unless.ts";
+import type { ZooKeeper } from "./zooKeeper.ts";
+import { ConnectionLossError, NoNodeError } from "./zooKeeperErrors.ts";
+
+export interface WriteOnceOptions extends RequestOptions {
+  /** The folder for the receipt, by default `/receipts`. It is created as a container if it is missing. */
+  readonly receipts?: string;
+}
+
+const onceKinds: OptionKinds<WriteOnceOptions> = { receipts: text, signal: signalKind };
+
+/**
+ * Does what `zk.multi` does, exactly once, also when connections are lost. The same transaction creates an
+ * ephemeral receipt. After a lost answer, the receipt tells whether the write may be repeated.
+ *
+ * Resolves with the results, or with null if the write is done and its answer was lost. A
+ * `ConnectionLossError` says that the servers do not take the write, so it is not done. Only the end of the
+ * session or `signal` leaves open whether it is.
+ */
+export async function writeOnce(
+  zk: ZooKeeper,
+  ops: readonly MultiOp[],
+  options: WriteOnceOptions = {},
+): Promise<MultiResult[] | null> {
+  checkRecipe("writeOnce", zk, options?.receipts ?? "/", options, onceKinds);
+  multiOps(ops, (path) => path);
+  const { receipts = "/receipts", signal } = options;
+  const receipt = childOf(receipts, `${newMark(zk)}-receipt`);
+  // A repeated write has the data of the call, even if the caller uses its arrays again.
+  const all: MultiOp[] = [{ create: receipt, mode: "ephemeral" }, ...ops.map(copyOf)];
+  let mayExist = false;
+  try {
+    for (let tries = triesFor(ops.map((op) => (("data" in op) ? (op.data ?? "") : ""))); ;) {
+      try {
+        mayExist = true;
+        return (await zk.multi(all, { signal })).slice(1);
+      } catch (error) {
+        if (error instanceof ConnectionLossError) {
+          // This is a write, too, so the servers do it after the one in question.
+          const found = await again(() => zk.set(receipt, "", { signal })).catch(unless(NoNodeError, null));
+          if (found !== null) return null;
+          if (--tries > 0) continue;
+        }
+        mayExist = signal?.aborted === true;
+        if (!(error instanceof NoNodeError) || error.path !== receipt) throw error;
+        await createFolder(zk, receipts, "container", signal);
+      }
+    }
+  } finally {
+    if (mayExist) remove(zk, receipt).catch(() => {});
+  }
+}
+
+function copyOf(op: MultiOp): MultiOp {
+  if (!("data" in op) || op.data === undefined) return op;
+  return { ...op, data: new Uint8Array(bytesOf(op.data)) };
+}

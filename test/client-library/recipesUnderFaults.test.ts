@@ -1,0 +1,44 @@
+// SEEDS=100 runs as many seeds for each recipe, and FIRST_SEED=7 begins with that one.
+import { expect } from "chai";
+import { ConnectionLossError, type ZooKeeper } from "../../src/client/clientNames.ts";
+import * as recipes from "../../src/client/recipes.ts";
+import { barrierStories } from "./seeded/barrierStories.ts";
+import { dataStories } from "./seeded/dataStories.ts";
+import { holderStories } from "./seeded/holderStories.ts";
+import { SeededRun, type Recipes } from "./seeded/seededRun.ts";
+
+const seeds = Number(process.env["SEEDS"] ?? 2);
+const firstSeed = Number(process.env["FIRST_SEED"] ?? 1);
+const stories = { ...holderStories, ...barrierStories, ...dataStories };
+
+describe("under lost answers, expiries, pauses and silent partitions", () => {
+  for (const [name, story] of Object.entries(stories))
+    it(`this recipe keeps its word and leaves nothing behind: ${name}`, async function () {
+      this.timeout(20_000 + 2000 * seeds);
+      const met = { successes: 0, expiries: 0, lostAnswers: 0 };
+      for (let seed = firstSeed; seed < firstSeed + seeds; seed++) {
+        const run = new SeededRun(seed);
+        expect((await run.play(story, recipes)).join("\n"), `seed ${seed}`).to.equal("");
+        for (const key of ["successes", "expiries", "lostAnswers"] as const) met[key] += run.met[key];
+      }
+      expect(met.successes).to.be.above(seeds);
+      if (seeds < 20) return;
+      process.stdout.write(`${name}, ${seeds} seeds: ${JSON.stringify(met)}\n`);
+      expect(Math.min(met.expiries, met.lostAnswers)).to.be.above(seeds / 4);
+    });
+
+  const repeatBlindly: Recipes["writeOnce"] = (zk: ZooKeeper, ops) =>
+    zk.multi(ops).catch((error: unknown) => {
+      if (error instanceof ConnectionLossError) return repeatBlindly(zk, ops);
+      throw error;
+    });
+  const broken: readonly (readonly [string, Partial<Recipes>, RegExp])[] = [
+    ["read/write lock", { writeLock: recipes.readLock }, /too many hold it/],
+    ["writeOnce", { writeOnce: repeatBlindly }, /a write is done twice/],
+  ];
+  for (const [name, change, finding] of broken)
+    it(`the checks find a recipe that is broken: ${name}`, async () => {
+      const found = await new SeededRun(1).play(stories[name], { ...recipes, ...change });
+      expect(found.join("\n")).to.match(finding);
+    });
+});

@@ -1,0 +1,152 @@
+import { OpCode } from "../../../protocol/opcodes.ts";
+import type { ClientWorld, Link, LinkEvents, ServerAddress } from "../../../src/client/clientWorld.ts";
+import { connectWith } from "../../../src/client/connectWith.ts";
+import type { ZooKeeper } from "../../../src/client/zooKeeper.ts";
+import { nodeHashFunctions } from "../../../src/node/nodeHashFunctions.ts";
+import { ClientWire } from "../../simulation/ensemble/clientWire.ts";
+import type { SeededRandom } from "../../simulation/random.ts";
+import type { VirtualEnsemble } from "./virtualEnsemble.ts";
+
+export const sessionTimeoutMs = 1500;
+
+const writes: readonly number[] = [
+  OpCode.create2,
+  OpCode.createContainer,
+  OpCode.delete,
+  OpCode.setData,
+  OpCode.multi,
+];
+
+/** The machine of a client: its timers and its links, which can stand still, fall silent and break. */
+export class ClientMachine implements ClientWorld {
+  readonly digests = nodeHashFunctions;
+  /** The share of writes at which the connection breaks. That of reads is a tenth of it. */
+  lossRate = 0;
+  /** No code of the client runs before then. */
+  pausedUntilMs = 0;
+  /** No packet passes before then, and the connections stay. */
+  silentUntilMs = 0;
+  lostAnswers = 0;
+  readonly #ensemble: VirtualEnsemble;
+  readonly #random: SeededRandom;
+
+  constructor(ensemble: VirtualEnsemble, random: SeededRandom) {
+    this.#ensemble = ensemble;
+    this.#random = random;
+  }
+
+  connect(signal?: AbortSignal): Promise<ZooKeeper> {
+    return connectWith(this, "a:1,b:2,c:3", { sessionTimeoutMs, ...(signal && { signal }) });
+  }
+
+  nowMs(): number {
+    return this.#ensemble.time.nowMs;
+  }
+
+  randomBytes(count: number): Uint8Array {
+    return Uint8Array.from({ length: count }, () => this.#random.below(256));
+  }
+
+  after(ms: number, run: () => void): () => void {
+    const { time } = this.#ensemble;
+    const due = (): void => {
+      if (this.pausedUntilMs <= time.nowMs) run();
+      else timer = time.after(this.pausedUntilMs - time.nowMs + this.#random.next(), due);
+    };
+    let timer = time.after(ms, due);
+    return () => timer.cancel();
+  }
+
+  /** Waits for up to `msMax`. */
+  rest(msMax: number): Promise<void> {
+    return new Promise((resolve) => this.after(this.#random.next() * msMax, resolve));
+  }
+
+  open({ port }: ServerAddress, events: LinkEvents): Link {
+    const up = this.#lane(() => this.silentUntilMs);
+    const down = this.#lane(() => Math.max(this.silentUntilMs, this.pausedUntilMs));
+    let wire: ClientWire | null = null;
+    let isOpen = true;
+    const close = (): void => {
+      if (isOpen) events.onClosed(new Error("the connection has broken"));
+      isOpen = false;
+    };
+    let isCut = false;
+    const receive = (bytes: Uint8Array): void => {
+      if (!isCut) down(() => isOpen && events.onBytes(bytes));
+    };
+    up(() => {
+      wire = isOpen ? this.#accept(port, receive, () => down(close)) : null;
+      if (wire === null) down(close);
+    });
+    let isFirst = true;
+    const pass = (frame: Buffer): void => {
+      const isWrite = !isFirst && writes.includes(frame.readInt32BE(4));
+      isFirst = false;
+      if (isCut) return;
+      if (!this.#random.chance(this.lossRate / (isWrite ? 1 : 10))) return wire?.send(frame);
+      isCut = true;
+      if (isWrite) this.lostAnswers++;
+      down(close);
+      this.#breakAt(frame, wire, isWrite);
+    };
+    return {
+      send: (bytes) => up(() => framesOf(bytes).forEach(pass)),
+      drop: () => {
+        isOpen = false;
+        up(() => isCut || wire?.end());
+      },
+    };
+  }
+
+  /** The request is lost, or arrives at once, or arrives when its client has gone on to another connection. */
+  #breakAt(frame: Buffer, wire: ClientWire | null, isWrite: boolean): void {
+    const { time } = this.#ensemble;
+    const fate = this.#random.next();
+    time.after(isWrite && fate > 0.75 ? this.#random.below(40) : 0, () => {
+      if (fate > 0.2) wire?.send(frame);
+      time.after(20, () => wire?.end());
+    });
+    if (isWrite && this.#random.chance(0.05)) this.silentUntilMs = time.nowMs + 2 * sessionTimeoutMs;
+  }
+
+  #accept(port: number, receive: (bytes: Uint8Array) => void, closed: () => void): ClientWire | null {
+    const process = this.#ensemble.process(BigInt(port));
+    const core = process?.core ?? null;
+    let wire: ClientWire | null = null;
+    process?.input(() => {
+      const connection = core?.accept({
+        remoteAddress: "10.0.1.1",
+        remotePort: 1,
+        secure: false,
+        authIds: [],
+      });
+      if (core === null || connection === null || connection === undefined) return;
+      this.#ensemble.clientEnds.set(connection, { receive, closed });
+      wire = new ClientWire(process, core, connection, this.#ensemble.time, this.#random);
+    });
+    return wire;
+  }
+
+  /** Returns one direction of a connection. What it gets happens in order, and not before `fromMs`. */
+  #lane(fromMs: () => number): (run: () => unknown) => void {
+    const { time } = this.#ensemble;
+    const waiting: (() => unknown)[] = [];
+    const next = (): void => {
+      if (fromMs() > time.nowMs) return void time.after(fromMs() - time.nowMs + this.#random.next(), next);
+      if (waiting.length > 1) time.after(0.01, next);
+      waiting.shift()?.();
+    };
+    return (run) => {
+      if (waiting.push(run) === 1) time.after(this.#random.next(), next);
+    };
+  }
+}
+
+function framesOf(bytes: Uint8Array): Buffer[] {
+  const all = Buffer.from(bytes);
+  const frames: Buffer[] = [];
+  for (let at = 0; at < all.length; at += 4 + all.readInt32BE(at))
+    frames.push(all.subarray(at + 4, at + 4 + all.readInt32BE(at)));
+  return frames;
+}

@@ -1,0 +1,179 @@
+import {
+  BadVersionError,
+  NodeExistsError,
+  NoNodeError,
+  NotEmptyError,
+} from "../../../src/client/clientNames.ts";
+import type { Found, ZooKeeper } from "../../../src/client/clientNames.ts";
+import type { Queue, ZnodeCache } from "../../../src/client/recipes.ts";
+import type { ClientMachine } from "./clientMachine.ts";
+import { Holders } from "./holderStories.ts";
+import type { Recipes, SeededRun, Story } from "./seededRun.ts";
+
+const textOf = (data: Uint8Array): string => new TextDecoder().decode(data);
+
+/** Resolves with a session without faults, when all others have had the time to end or to come back. */
+async function afterFaults(run: SeededRun): Promise<ZooKeeper> {
+  for (const machine of run.machines) await machine.rest(0);
+  await new Promise<void>((resolve) => run.machines[0].after(4000, resolve));
+  const zk = await run.connect();
+  await zk.sync();
+  return zk;
+}
+
+export const dataStories: Readonly<Record<string, Story>> = {
+  async counter(run, { counter }) {
+    const sums = new Set<bigint>();
+    let open = 0;
+    await run.repeat(async (zk, machine) => {
+      const known = sums.size;
+      open++;
+      const sum = await counter(zk, "/count").add(1, { signal: run.signal(machine) });
+      open--;
+      run.check(!sums.has(sum) && sum > known, `the sum ${sum} comes twice, or too late`);
+      sums.add(sum);
+      run.met.successes++;
+    });
+    const value = await counter(await afterFaults(run), "/count").get();
+    run.check(value >= sums.size && value <= sums.size + open, `${sums.size} (+${open}) adds make ${value}`);
+    return ["/count"];
+  },
+
+  async writeOnce(run, { writeOnce }) {
+    const done: string[] = [];
+    let count = 0;
+    await run.repeat(async (zk, machine) => {
+      const name = `w${count++}-`;
+      const ops = [{ create: `/${name}`, mode: "persistent-sequential" }] as const;
+      await writeOnce(zk, ops, { signal: run.signal(machine) });
+      done.push(name);
+      run.met.successes++;
+    });
+    const zk = await afterFaults(run);
+    await writeOnce(zk, []);
+    const names = (await zk.children("/")).filter((name) => name.startsWith("w"));
+    const written = names.map((name) => name.slice(0, -10));
+    run.check(new Set(written).size === written.length, "a write is done twice");
+    for (const name of done) run.check(written.includes(name), `the write ${name} is missing`);
+    return names.map((name) => `/${name}`);
+  },
+
+  queue: queueStory,
+  "cache of a tree": (run, library) => cacheStory(run, library, "cacheTree"),
+  "cache of children": (run, library) => cacheStory(run, library, "cacheChildren"),
+};
+
+async function queueStory(run: SeededRun, { queue }: Recipes): Promise<readonly string[]> {
+  const queues = new Map<ZooKeeper, Queue>();
+  const queueOf = (zk: ZooKeeper): Queue => {
+    const jobs = queues.get(zk) ?? queue(zk, "/jobs");
+    queues.set(zk, jobs);
+    return jobs;
+  };
+  /** The items that are certainly put, whose `done` was called, and whose `done` has resolved. */
+  const [put, tried, done] = [new Set<string>(), new Set<string>(), new Set<string>()];
+  const holders = new Map<string, Holders>();
+  const ending = new AbortController();
+  const work = async (zk: ZooKeeper, machine: ClientMachine): Promise<void> => {
+    const signal = run.isOver || run.random.chance(0.5) ? ending.signal : run.signal(machine);
+    await using item = await queueOf(zk).take({ signal });
+    const text = textOf(item.data);
+    run.check(!done.has(text) || item.lost.aborted, `the item ${text} comes again after its end`);
+    holders.set(text, holders.get(text) ?? new Holders(run));
+    await holders.get(text)?.hold(item, machine);
+    if (run.random.chance(0.2)) return;
+    tried.add(text);
+    await item.done();
+    run.check(!done.has(text), `the item ${text} is done twice`);
+    done.add(text);
+  };
+  const taking = run.repeat(
+    (zk, machine) =>
+      work(zk, machine).catch((error: unknown) => {
+        if (error !== ending.signal.reason) throw error;
+      }),
+    run.machines.slice(0, 3),
+    () => ending.signal.aborted,
+  );
+  let count = 0;
+  await run.repeat(async (zk, machine) => {
+    const text = `${count++}`;
+    await queueOf(zk).put(text, { signal: run.signal(machine) });
+    put.add(text);
+  }, run.machines.slice(2));
+  const zk = await afterFaults(run);
+  // No taker may sleep while there is an item.
+  while ((await zk.children("/jobs")).length > 0) await run.machines[0].rest(500);
+  for (const text of put) run.check(tried.has(text), `the item ${text} is lost`);
+  // One more for each taker that waits with a signal of its own.
+  ending.abort();
+  let isTaking = true;
+  const end = taking.finally(() => (isTaking = false));
+  const last = queueOf(zk);
+  const isStill = (): boolean => isTaking;
+  while (isStill()) await Promise.all([last.put(`${count++}`), run.machines[0].rest(500)]);
+  await end;
+  while ((await zk.children("/jobs")).length > 0) await (await last.take()).done();
+  const waiting = last.take();
+  await run.machines[0].rest(200);
+  await queue(zk, "/jobs").put("last");
+  await (await waiting).done();
+  return ["/jobs", "/jobs-locks", "/jobs-locks/takers"];
+}
+
+async function cacheStory(
+  run: SeededRun,
+  library: Recipes,
+  kind: "cacheTree" | "cacheChildren",
+): Promise<readonly string[]> {
+  const paths = ["/t", "/t/a", "/t/b", "/t/c", "/t/a/x", "/t/a/y", "/t/a/x/1", "/t/b/x", "/tt"];
+  const followers = run.machines.slice(1).map((machine) => {
+    /** What the changes add up to. */
+    const state = { told: new Map<string, Found>(), cache: null as ZnodeCache | null };
+    const setup = async (zk: ZooKeeper): Promise<void> => {
+      const told = (state.told = new Map<string, Found>());
+      state.cache = await library[kind](zk, "/t", {
+        onChange: ({ type, ...found }) => {
+          const known = told.get(found.path);
+          run.check((type === "created") === (known === undefined), `${found.path} is ${type} out of turn`);
+          run.check(found.stat.mzxid >= (known?.stat.mzxid ?? 0n), `${found.path} goes back in time`);
+          if (type === "deleted") told.delete(found.path);
+          else told.set(found.path, found);
+          run.met.successes++;
+        },
+      });
+    };
+    return { state, kept: library.keepSession(() => run.connect(machine), { setup }) };
+  });
+  const refusals = [NoNodeError, NodeExistsError, NotEmptyError, BadVersionError];
+  await run.repeat(
+    async (zk) => {
+      for (let left = 4; left > 0; left--) {
+        const path = paths[run.random.below(paths.length)];
+        const data = `${run.random.below(1000)}`;
+        const ops = [{ create: path, data }, { create: path, data }, { set: path, data }, { delete: path }];
+        await library.writeOnce(zk, [ops[run.random.below(ops.length)]]).catch((error: unknown) => {
+          if (!refusals.some((each) => error instanceof each)) throw error;
+        });
+      }
+    },
+    run.machines.slice(0, 1),
+  );
+  const zk = await afterFaults(run);
+  const lines: string[] = [];
+  for (const path of paths.filter((each) => (kind === "cacheTree" ? /^\/t(\/|$)/ : /^\/t\/.$/).test(each)))
+    if ((await zk.exists(path)) !== null) lines.push(`${path}=${textOf((await zk.get(path)).data)}`);
+  const shown = (all: Iterable<Found> = []): string =>
+    Array.from(all, ({ path, data }) => `${path}=${textOf(data)}`)
+      .sort()
+      .join();
+  const truth = lines.sort().join();
+  for (const { state, kept } of followers) {
+    const isRight = (): boolean => shown(state.cache?.znodes.values()) === truth;
+    for (let tries = 0; tries < 20 && !isRight(); tries++) await run.machines[0].rest(1000);
+    run.check(isRight(), `a cache has ${shown(state.cache?.znodes.values())} and not ${truth}`);
+    run.check(shown(state.told.values()) === truth, "the changes do not add up to the cache");
+    await kept.close();
+  }
+  return [...paths, "/receipts"];
+}

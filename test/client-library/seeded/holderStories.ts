@@ -1,0 +1,96 @@
+import type { HeldLock, ZooKeeper } from "../../../src/client/clientNames.ts";
+import type { ClientMachine } from "./clientMachine.ts";
+import type { SeededRun, Story } from "./seededRun.ts";
+
+/** Those who hold something, with the share of it that each one has. */
+export class Holders {
+  readonly #run: SeededRun;
+  readonly #shares = new Map<HeldLock, number>();
+  /** The highest tokens of those who have held it: of all, and of those who have held it alone. */
+  #token = 0n;
+  #soleToken = 0n;
+
+  constructor(run: SeededRun) {
+    this.#run = run;
+  }
+
+  /** Holds it for a while. The shares of those who have not heard of a loss may add up to 1. */
+  async hold(held: HeldLock, machine: ClientMachine, share = 1): Promise<void> {
+    if (held.lost.aborted) return;
+    this.#shares.set(held, share);
+    const sure = [...this.#shares].filter(([each]) => !each.lost.aborted);
+    const sum = sure.reduce((all, [, each]) => all + each, 0);
+    this.#run.check(sum <= 1, `too many hold it: ${sure.map(([{ path }]) => path).join(", ")}`);
+    this.#run.check(held.token > (share === 1 ? this.#token : this.#soleToken), "a token falls");
+    if (held.token > this.#token) this.#token = held.token;
+    if (share === 1) this.#soleToken = held.token;
+    this.#run.met.successes++;
+    await machine.rest(this.#run.random.chance(0.1) ? 3000 : 200);
+    this.#shares.delete(held);
+  }
+}
+
+type Take = (zk: ZooKeeper, signal: AbortSignal) => Promise<readonly [held: HeldLock, share: number]>;
+
+async function compete(run: SeededRun, take: Take): Promise<void> {
+  const holders = new Holders(run);
+  await run.repeat(async (zk, machine) => {
+    const [held, share] = await take(zk, run.signal(machine));
+    await holders.hold(held, machine, share);
+    await held.release();
+  });
+  // A container that has never had a child stays.
+  const [last] = await take(await run.connect(), new AbortController().signal);
+  await last.release();
+}
+
+export const holderStories: Readonly<Record<string, Story>> = {
+  async lock(run, { lock }) {
+    await compete(run, async (zk, signal) => [await lock(zk, "/lock", { signal }), 1]);
+    return [];
+  },
+
+  async "read/write lock"(run, { readLock, writeLock }) {
+    await compete(run, async (zk, signal) =>
+      run.random.chance(0.6)
+        ? [await readLock(zk, "/lock", { signal }), 1 / 64]
+        : [await writeLock(zk, "/lock", { signal }), 1],
+    );
+    return [];
+  },
+
+  async semaphore(run, { semaphore }) {
+    await compete(run, async (zk, signal) => [await semaphore(zk, "/pool", { leases: 2, signal }), 1 / 2]);
+    return [];
+  },
+
+  async group(run, { joinGroup }) {
+    // All want one id.
+    await compete(run, async (zk, signal) => [await joinGroup(zk, "/group", { id: "web", signal }), 1]);
+    return [];
+  },
+
+  async "latch and kept session"(run, { joinGroup, keepSession, leaderLatch }) {
+    const holders = new Holders(run);
+    const serve = async (machine: ClientMachine, id: number): Promise<void> => {
+      const setUp = new Set<ZooKeeper>();
+      await using kept = keepSession(() => run.connect(machine), {
+        setup: async (zk) => {
+          run.check(!setUp.has(zk), "a setup runs twice in one session");
+          setUp.add(zk);
+          await joinGroup(zk, "/group", { id: `${id}` });
+        },
+      });
+      // Each one leads once more when the faults are over, so none has stopped standing.
+      for await (const term of leaderLatch(kept, "/latch")) {
+        await holders.hold(term, machine);
+        if (run.isOver && !term.lost.aborted) break;
+        // The latch keeps the term when the body has returned.
+        machine.after(50, () => void term.release());
+      }
+      run.check(setUp.has(await kept.session()), "a session is handed out without its setup");
+    };
+    await Promise.all(run.machines.map(serve));
+    return [];
+  },
+};

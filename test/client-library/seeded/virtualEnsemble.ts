@@ -1,0 +1,109 @@
+import { QuorumConfig } from "../../../src/core/quorum/quorumConfig.ts";
+import type { ClientConnection } from "../../../src/core/server/clients/clientConnection.ts";
+import { BoundsCheck, boundsOf } from "../../simulation/ensemble/bounds.ts";
+import type { ProcessHost } from "../../simulation/ensemble/processHost.ts";
+import { SimulatedNetwork } from "../../simulation/ensemble/simulatedNetwork.ts";
+import { SimulatedProcess } from "../../simulation/ensemble/simulatedProcess.ts";
+import { StoredConfigs } from "../../simulation/ensemble/storedConfigs.ts";
+import { VirtualTime } from "../../simulation/ensemble/virtualTime.ts";
+import type { SeededRandom } from "../../simulation/random.ts";
+import { SimulatedDisk } from "../../simulation/simulatedDisk.ts";
+
+/** The client's end of a connection. */
+export interface ClientEnd {
+  receive(bytes: Uint8Array): void;
+  closed(): void;
+}
+
+const sids = [1n, 2n, 3n];
+
+/** Three servers of the simulator, which run the product's core, for clients of the real library. */
+export class VirtualEnsemble implements ProcessHost {
+  readonly time = new VirtualTime();
+  readonly network: SimulatedNetwork;
+  readonly violations: string[] = [];
+  readonly boundsCheck = new BoundsCheck((text) => this.violated(text));
+  readonly clientEnds = new WeakMap<ClientConnection, ClientEnd>();
+  readonly #random: SeededRandom;
+  readonly #processes = new Map<bigint, SimulatedProcess>();
+  readonly #config = QuorumConfig.fromEntries(
+    sids.map((sid) => [`server.${sid}`, `10.0.0.${sid}:2888:3888`]),
+  );
+
+  constructor(random: SeededRandom) {
+    this.#random = random;
+    this.network = new SimulatedNetwork(this.time, random);
+    for (const sid of sids) this.#start(sid, new SimulatedDisk());
+  }
+
+  get leader(): SimulatedProcess | undefined {
+    return [...this.#processes.values()].find(({ core }) => core?.role.kind === "leader");
+  }
+
+  get processes(): SimulatedProcess[] {
+    return [...this.#processes.values()];
+  }
+
+  /** Kills any server, and starts it again later. */
+  killOne(ms: number): void {
+    const sid = sids[this.#random.below(sids.length)];
+    const process = this.#processes.get(sid);
+    if (process === undefined) return;
+    this.#processes.delete(sid);
+    process.kill(true);
+    const disk = process.disk.crash(this.#random);
+    this.time.after(ms, () => this.#start(sid, disk));
+  }
+
+  /** Cuts any server off from the others in silence. It goes on answering its clients until it notices. */
+  isolateOne(ms: number): void {
+    const sid = sids[this.#random.below(sids.length)];
+    for (const other of sids) {
+      this.network.cut(sid, other);
+      this.network.cut(other, sid);
+    }
+    this.time.after(ms, () => this.network.healAll());
+  }
+
+  #start(sid: bigint, disk: SimulatedDisk): void {
+    const options = {
+      sid,
+      configs: new StoredConfigs(this.#config),
+      tickTimeMs: 500,
+      clockRate: 1,
+      hasObserverMasters: false,
+      hasLinearizableReads: false,
+      bounds: boundsOf(0, sids.length),
+      mutant: null,
+    };
+    const process = new SimulatedProcess(options, disk, this, this.#random);
+    this.#processes.set(sid, process);
+    void process.start();
+  }
+
+  process(sid: bigint): SimulatedProcess | null {
+    return this.#processes.get(sid) ?? null;
+  }
+
+  toClient(connection: ClientConnection, bytes: Uint8Array): void {
+    this.clientEnds.get(connection)?.receive(new Uint8Array(bytes));
+  }
+
+  clientClosed(connection: ClientConnection): void {
+    this.clientEnds.get(connection)?.closed();
+  }
+
+  violated(text: string): void {
+    this.violations.push(`${Math.round(this.time.nowMs) - 1_000_000} ms: ${text}`);
+  }
+
+  ended(sid: bigint, error: unknown): void {
+    this.violated(`server ${sid} has ended: ${String(error)}`);
+  }
+
+  // The simulator's own runs check the servers.
+  applied(): void {}
+  leads(): void {}
+  ends(): void {}
+  trace(): void {}
+}
