@@ -41,6 +41,7 @@ beside() {
   # One in eight of these decides by groups and weights.
   wanted simulate && part npm run --silent simulate -- --servers 5 --count "$(share 800)"
   wanted simulate && part npm run --silent simulate -- --mixed --count "$(share 600)"
+  wanted simulate && part env SEEDS="$(share 400)" npm test --silent -- test/client-library/recipesUnderFaults.test.ts
   wanted simulate && part npm run --silent simulate:mutants -- --seeds 200
   wanted mutants && part npm run --silent compat:mutants
   if wanted difference; then
