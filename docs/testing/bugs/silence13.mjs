@@ -12,14 +12,14 @@ for (const [how, order] of Object.entries({
 }))
   void test(`a client knows when it ${how}`, async (t) => {
     const server = await startTestServer();
-    t.after(() => server.stop());
     const client = zookeeper.createClient(server.connectString, { sessionTimeout: 1000 });
+    // The server goes first, since this client throws if it is closed while a connect is answered.
+    t.after(() => server.stop().then(() => client.close()));
     client.connect();
     await once(client, "connected");
     const states = [];
     client.on("state", ({ name }) => states.push(name));
     await server.fault(order);
     while (states.length === 0 && (await server.sessions()).length > 0) await delay(50);
-    client.close();
     equal(states[0], "DISCONNECTED", "its session has expired, and it believes that it is connected");
   });
