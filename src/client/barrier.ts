@@ -1,5 +1,5 @@
 import { until } from "./changedPaths.ts";
-import { parentOf } from "./lostAnswers.ts";
+import { createFolder, parentOf } from "./lostAnswers.ts";
 import { checkOptions } from "../core/optionKinds.ts";
 import { checkRecipe } from "./recipeCall.ts";
 import { requestKinds, type RequestOptions } from "./requestOptions.ts";
@@ -29,7 +29,10 @@ export function barrier(zk: ZooKeeper, path: string): Barrier {
   return {
     async raise(options = {}) {
       checkOptions("raise", options, requestKinds);
-      await writeOnce(zk, [{ create: path }], { ...options, receipts }).catch(unless(NodeExistsError, null));
+      const create = (): Promise<unknown> =>
+        writeOnce(zk, [{ create: path }], { ...options, receipts }).catch(unless(NodeExistsError, null));
+      while ((await create().catch(unless(NoNodeError, false))) === false)
+        await createFolder(zk, receipts, "persistent", options.signal);
     },
     async lift(options = {}) {
       checkOptions("lift", options, requestKinds);

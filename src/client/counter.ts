@@ -99,7 +99,8 @@ function change(
           receipts: path,
           signal,
         });
-        if ((await written.catch(unless(BadVersionError, false))) !== false) return value;
+        const outcome = await written.catch(unless(BadVersionError, false)).catch(unless(NoNodeError, false));
+        if (outcome !== false) return value;
       }
     } finally {
       turn.leave().catch(() => {});

@@ -129,7 +129,8 @@ async function use(
     } catch (error) {
       if (!session.hasEnded && !(error instanceof SessionExpiredError && session.isClosing)) throw error;
       // The end of the session is the cause of most errors now, and is told below.
-      if (!(error instanceof SessionExpiredError)) tell(onError, error);
+      const cause = error instanceof Error && error.name === "AbortError" ? error.cause : error;
+      if (!(cause instanceof SessionExpiredError)) tell(onError, error);
     }
     await zk.closed;
   };

@@ -9,7 +9,7 @@ import type { ZooKeeper } from "./zooKeeper.ts";
 import { ConnectionLossError, NoNodeError } from "./zooKeeperErrors.ts";
 
 export interface WriteOnceOptions extends RequestOptions {
-  /** The folder for the receipt, by default `/receipts`. It is created as a container if it is missing. */
+  /** The folder for the receipt, by default `/zabra-receipts`. A missing one becomes a container. */
   readonly receipts?: string;
 }
 
@@ -30,16 +30,16 @@ export async function writeOnce(
 ): Promise<MultiResult[] | null> {
   checkRecipe("writeOnce", zk, options?.receipts ?? "/", options, onceKinds);
   multiOps(ops, (path) => path);
-  const { receipts = "/receipts", signal } = options;
+  const { receipts = "/zabra-receipts", signal } = options;
   const receipt = childOf(receipts, `${newMark(zk)}-receipt`);
   // A repeated write has the data of the call, even if the caller uses its arrays again.
-  const all: MultiOp[] = [{ create: receipt, mode: "ephemeral" }, ...ops.map(copyOf)];
+  const all: MultiOp[] = [...ops.map(copyOf), { create: receipt, mode: "ephemeral" }];
   let mayExist = false;
   try {
     for (let tries = triesFor(ops.map((op) => (("data" in op) ? (op.data ?? "") : ""))); ;) {
       try {
         mayExist = true;
-        return (await zk.multi(all, { signal })).slice(1);
+        return (await zk.multi(all, { signal })).slice(0, -1);
       } catch (error) {
         if (error instanceof ConnectionLossError) {
           // This is a write, too, so the servers do it after the one in question.

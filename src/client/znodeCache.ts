@@ -1,3 +1,4 @@
+import type { Stat } from "../../protocol/records/client.ts";
 import { ChangedPaths } from "./changedPaths.ts";
 import type { Found } from "./follow.ts";
 import { childOf, parentOf } from "./lostAnswers.ts";
@@ -117,21 +118,29 @@ class Copy {
     for (let level = [this.#root]; level.length > 0;) {
       const below: string[] = [];
       for (const batch of batchesOf(level)) {
-        const asked = batch.map((path) =>
-          this.#zk.childrenAndStat(path, { signal }).catch(this.#missing(path)),
+        const lists = await Promise.all(
+          batch.map((path) => this.#list(path, signal).catch(this.#missing(path))),
         );
-        const lists = await Promise.all(asked);
         const stale = batch.filter((path, i) => lists[i]?.stat.mzxid !== this.znodes.get(path)?.stat.mzxid);
         await this.read(stale, signal);
         batch.forEach((path, i) => {
           unseen.delete(path);
-          if (this.#isDeep || path === this.#root)
-            for (const name of lists[i]?.children ?? []) below.push(childOf(path, name));
+          for (const name of lists[i]?.children ?? []) below.push(childOf(path, name));
         });
       }
       level = below;
     }
     for (const path of [...unseen].reverse()) this.#note(path, null);
+  }
+
+  /** Resolves with the stat of a znode, and with its children if they belong to the cache. */
+  async #list(
+    path: string,
+    signal: AbortSignal | undefined,
+  ): Promise<{ children: string[]; stat: Stat } | null> {
+    if (this.#isDeep || path === this.#root) return this.#zk.childrenAndStat(path, { signal });
+    const stat = await this.#zk.exists(path, { signal });
+    return stat && { children: [], stat };
   }
 
   /** Returns a handler for the errors that leave a znode out. A root that cannot be read is a fault. */

@@ -34,12 +34,14 @@ function refusal(xid: number, code: number): Uint8Array {
 describe("the client library on links of a test", () => {
   /** Opcodes of the requests on each link. */
   let asked: number[][];
+  let xids: number[];
   let links: LinkEvents[];
   let timers: Set<NodeJS.Timeout>;
   let world: ClientWorld;
 
   beforeEach(() => {
     asked = [];
+    xids = [];
     links = [];
     timers = new Set();
     world = {
@@ -60,6 +62,7 @@ describe("the client library on links of a test", () => {
             for (let at = 0; at < bytes.length; at += 4 + view.getInt32(at)) {
               const [xid, type] = [view.getInt32(at + 4), view.getInt32(at + 8)];
               types.push(type);
+              xids.push(xid);
               // The first link never answers.
               if (number > 1) setImmediate(() => events.onBytes(refusal(xid, -101)));
             }
@@ -80,6 +83,17 @@ describe("the client library on links of a test", () => {
 
   afterEach(() => {
     for (const timer of timers) clearTimeout(timer);
+  });
+
+  it("gives no request the number of a write on an earlier link, which a follower would confuse", async () => {
+    const zk = await connectWith(world, "a:1", {});
+    const lost = rejection(zk.create("/a"));
+    await new Promise(setImmediate);
+    links[0].onClosed(new Error("gone"));
+    expect(await lost).to.be.instanceOf(ConnectionLossError);
+    await rejection(zk.create("/b"));
+    expect(xids).to.deep.equal([1, 2]);
+    await zk.close();
   });
 
   it("sends a write to the next server if no byte of it has left", async () => {

@@ -1,8 +1,9 @@
 import { execFile } from "node:child_process";
-import { existsSync } from "node:fs";
+import { existsSync, readFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 import { runInNewContext } from "node:vm";
+import { gzipSync } from "node:zlib";
 import { expect } from "chai";
 import { build } from "esbuild";
 
@@ -38,6 +39,40 @@ describe("the built client library", () => {
       console.log(typeof require("./index.js").startServer, typeof require("./client.js").connect);`;
     const { stdout } = await promisify(execFile)(process.execPath, ["-e", look], { cwd: folder });
     expect(stdout.trim()).to.equal("function function");
+  });
+
+  /** A word that only the code of that recipe has. */
+  const words = [
+    "__READ__",
+    "lease-",
+    "-receipt",
+    "doubleBarrier",
+    "queue-",
+    "latch-",
+    "joinGroup",
+    "cacheTree",
+  ];
+
+  it("costs a web page under 25 KB compressed, and no recipe that it does not import", async () => {
+    const bundled = async (names: string): Promise<string> => {
+      const stdin = { contents: `export { ${names} } from "zabra/client";`, resolveDir: folder + "../.." };
+      const { outputFiles } = await build({ stdin, bundle: true, write: false, minify: true, format: "esm" });
+      return outputFiles[0].text;
+    };
+    const plain = await bundled("connect, NoNodeError");
+    expect(gzipSync(plain).length).to.be.below(25_000);
+    expect(words.filter((word) => plain.includes(word))).to.deep.equal([]);
+    const one = await bundled("connect, semaphore");
+    expect(words.filter((word) => one.includes(word))).to.deep.equal(["lease-"]);
+  });
+
+  it("has all recipes in /client.js, and none in the console's page", () => {
+    const found = (name: string): string[] => {
+      const code = readFileSync(`${folder}../console/${name}`, "utf8");
+      return [...words, "./client.js"].filter((word) => code.includes(word));
+    };
+    expect(found("client.js")).to.deep.equal(words);
+    expect(found("console.js")).to.deep.equal([]);
   });
 
   it("is zabra/client, and a bundler for browsers gets the one without Node", async () => {

@@ -175,5 +175,5 @@ async function cacheStory(
     run.check(shown(state.told.values()) === truth, "the changes do not add up to the cache");
     await kept.close();
   }
-  return [...paths, "/receipts"];
+  return [...paths, "/zabra-receipts"];
 }

@@ -1,0 +1,121 @@
+import { once } from "node:events";
+import { expect } from "chai";
+import {
+  connect,
+  ConnectionLossError,
+  follow,
+  keepSession,
+  leaderLatch,
+  SessionExpiredError,
+  type ZooKeeper,
+} from "../../src/client/node/nodeClient.ts";
+import { startTestServer, type TestServer } from "../../src/testing/startTestServer.ts";
+import { rejection } from "./rejection.ts";
+
+describe("the life of sessions of the client library", () => {
+  let server: TestServer;
+  const open = (): Promise<ZooKeeper> => connect(server.connectString);
+
+  before(async () => {
+    server = await startTestServer();
+  });
+
+  afterEach(() => server.reset());
+
+  after(() => server.stop());
+
+  it("tells each change of the state to those who listen", async () => {
+    const zk = await open();
+    const heard: string[] = [];
+    zk.on("state", (state) => heard.push(state));
+    zk.on("expired", () => heard.push("the end"));
+    zk.on("state", () => heard.push("removed"))();
+    zk.on("state", () => heard.push("aborted"), { signal: AbortSignal.abort() });
+    await Promise.all([
+      new Promise((resolve) => zk.on("connected", resolve)),
+      server.disconnect(zk.session.id),
+    ]);
+    await Promise.all([new Promise((resolve) => zk.on("expired", resolve)), server.expire(zk.session.id)]);
+    expect(heard).to.deep.equal(["connecting", "connected", "connecting", "expired", "the end"]);
+    expect(() => zk.on("disconnected" as never, () => {})).to.throw('write "connecting"');
+    expect(() => zk.on("state", null as never)).to.throw("the listener is null; write a function");
+  });
+
+  it("runs the setup again after an expiry, also while no server lets the client in", async () => {
+    const errors: unknown[] = [];
+    const ends: AbortSignal[] = [];
+    let opens = 0;
+    const flaky = (): Promise<ZooKeeper> =>
+      ++opens === 2 ? Promise.reject(new ConnectionLossError()) : open();
+    const kept = keepSession(flaky, {
+      setup: (zk, ended) => ends.push(ended) && zk.create("/me", "", { mode: "ephemeral" }),
+      onError: (error) => errors.push(error?.constructor),
+    });
+    const first = await kept.session();
+    await Promise.all([server.expire(first.session.id), first.closed]);
+    const second = await kept.session();
+    expect((await second.exists("/me"))?.ephemeralOwner).to.equal(second.session.id);
+    expect(errors).to.deep.equal([SessionExpiredError, ConnectionLossError]);
+    expect(ends.map(({ aborted }) => aborted)).to.deep.equal([true, false]);
+    await kept.close();
+    expect(second.session.state).to.equal("closed");
+    expect(await rejection(kept.session())).to.be.instanceOf(SessionExpiredError);
+  });
+
+  it("runs the setup in a new session if one of its writes has lost its answer", async () => {
+    const fault = await server.fault({ do: "lose-reply", on: { op: "create" } });
+    await using kept = keepSession(open, { setup: (zk) => zk.create("/me", "", { mode: "ephemeral" }) });
+    const zk = await kept.session();
+    expect((await zk.exists("/me"))?.ephemeralOwner).to.equal(zk.session.id);
+    expect(fault.hits).to.have.length(1);
+  });
+
+  it("begins a setup again that works for as long as its session lasts", async () => {
+    let rounds = 0;
+    const kept = keepSession(open, {
+      async setup(zk) {
+        for await (const _ of follow(zk, "/config"))
+          await (++rounds === 1 ? server.expire(zk.session.id) : zk.close());
+      },
+    });
+    await kept.closed;
+    expect(rounds).to.equal(2);
+  });
+
+  it("ends with an error that no other session mends", async () => {
+    const own = new Error("a fault of the setup");
+    const sessions: ZooKeeper[] = [];
+    const failing = keepSession(open, { setup: (zk) => sessions.push(zk) && Promise.reject(own) });
+    expect(await rejection(failing.closed)).to.equal(own);
+    expect(sessions.map((zk) => zk.session.state)).to.deep.equal(["closed"]);
+    const unreachable = keepSession(() => Promise.reject(new ConnectionLossError()));
+    expect(await rejection(unreachable.session())).to.be.instanceOf(ConnectionLossError);
+    expect(() => keepSession("a:2181" as never)).to.throw("takes a function such as () => connect(…)");
+    expect(() => keepSession(open, { setUp: open } as never)).to.throw("has no option setUp; write setup");
+  });
+
+  it("elects again after an expiry, and ends with the signal", async () => {
+    await using kept = keepSession(open);
+    const ending = new AbortController();
+    const tokens: bigint[] = [];
+    for await (const term of leaderLatch(kept, "/leader", { signal: ending.signal })) {
+      const lost = once(term.lost, "abort");
+      if (tokens.push(term.token) === 1) await server.expire((await kept.session()).session.id);
+      else ending.abort();
+      await lost;
+    }
+    expect(tokens.length === 2 && tokens[1] > tokens[0]).to.equal(true);
+    expect(await (await kept.session()).ephemerals()).to.deep.equal([]);
+  });
+
+  it("rejects the latch of one session at its expiry, and ends it at a close", async () => {
+    const [expiring, closing] = [await open(), await open()];
+    const terms = leaderLatch(expiring, "/leader");
+    await terms.next();
+    const waiting = leaderLatch(closing, "/leader").next();
+    await closing.close();
+    expect((await waiting).done).to.equal(true);
+    await server.expire(expiring.session.id);
+    expect(await rejection(terms.next())).to.be.instanceOf(SessionExpiredError);
+  });
+});
