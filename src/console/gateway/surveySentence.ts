@@ -13,8 +13,8 @@ export function surveySentence({ servers, voters, needed, leaderlessAt }: Survey
     (voters ?? 0) - servers.filter((each) => !each.isObserver && each.role !== "observer").length;
   return [
     leaderlessAt !== undefined &&
-      `${answering === 0 ? "No answer" : "No leader"} since ${clockTime(leaderlessAt)} or earlier.`,
-    `${answering} of ${counted(servers.length, "server")} ${answering === 1 ? "answers" : "answer"}.`,
+      `${answering === 0 ? "No answer" : `No leader${unasked > 0 ? " in sight" : ""}`} since ${clockTime(leaderlessAt)} or earlier.`,
+    `${answering} of ${counted(servers.length, "server")} ${answering === 1 || servers.length === 1 ? "answers" : "answer"}.`,
     leaderlessAt !== undefined &&
       needed !== undefined &&
       `A majority needs ${needed} of ${voters} voting members.`,

@@ -9,12 +9,17 @@ import { nodeWorld } from "../../client/node/nodeWorld.ts";
 import { openTcpLink, tlsSettingsOf } from "../../client/node/tcpLink.ts";
 import { unless } from "../../client/unless.ts";
 import { sessionOf, type ZooKeeper } from "../../client/zooKeeper.ts";
-import { NoAuthError, NoNodeError, SessionClosedRequireAuthError } from "../../client/zooKeeperErrors.ts";
+import {
+  ConnectionLossError,
+  NoAuthError,
+  NoNodeError,
+  SessionClosedRequireAuthError,
+} from "../../client/zooKeeperErrors.ts";
 import type { GatewayPlace } from "../../core/stats/placeForm.ts";
 import type { Survey } from "../../core/stats/surveyForm.ts";
 import { errorText } from "../../core/thrown.ts";
 import { ZabraError } from "../../core/zabraError.ts";
-import { steadyMs } from "../../node/realTime.ts";
+import { clearTimeout, setTimeout, steadyMs } from "../../node/realTime.ts";
 import { explainConnection, NoServerError } from "../connection/explainConnection.ts";
 import { connectOptions } from "../connection/openConnection.ts";
 import type { ConsoleOptions } from "./consoleOptions.ts";
@@ -111,6 +116,12 @@ export class ShownEnsemble implements RelayTarget {
   /** Opens a session, reads /zookeeper/config, and closes it after `use`. */
   async #visit(use?: (zk: ZooKeeper) => Promise<void>): Promise<void> {
     const zk = await connect(this.name, { ...this.#options, sessionTimeoutMs: lookMs, oneRound: true });
+    // A read would wait for as long as an outage lasts.
+    const lost = new ConnectionLossError(
+      "",
+      `no server of ${this.name} lets the client in: the session was lost`,
+    );
+    const late = setTimeout(() => sessionOf(zk).abandon(lost), lookMs);
     try {
       this.#readMs = steadyMs();
       // The library's getConfig leaves out the groups.
@@ -120,6 +131,7 @@ export class ShownEnsemble implements RelayTarget {
       await use?.(zk);
     } finally {
       await zk.close();
+      clearTimeout(late);
     }
   }
 

@@ -1,0 +1,65 @@
+import { on } from "node:events";
+import { expect } from "chai";
+import type { StageState } from "../../src/core/stats/breakForm.ts";
+import { DevStage } from "../../src/shell/breaking/devStage.ts";
+import { openStagePort, type StagePort } from "../../src/shell/breaking/stagePort.ts";
+import { startTestServer, type TestServer } from "../../src/testing/startTestServer.ts";
+import { openWeb } from "./webClient.ts";
+
+describe("the port of the buttons that break servers", () => {
+  let server: TestServer;
+  let port: StagePort;
+  let origin: string;
+
+  beforeEach(async () => {
+    server = await startTestServer({ servers: 3, console: true });
+    port = await openStagePort(new DevStage(server));
+    ({ origin } = new URL(server.console ?? ""));
+  });
+  afterEach(async () => {
+    port.close();
+    await server.stop();
+  });
+
+  /** Sends orders, and resolves with the first state that fits. */
+  async function ordered(
+    orders: readonly object[],
+    fits: (state: StageState) => boolean,
+  ): Promise<StageState> {
+    const web = await openWeb(port.url, { origin });
+    for (const order of orders) web.send(JSON.stringify(order));
+    for await (const [data] of on(web, "message")) if (fits(JSON.parse(data))) return JSON.parse(data);
+    throw new Error("the stage is gone");
+  }
+
+  it("lets no other page in, also none of the loopback, and nobody without the secret", async () => {
+    const tries = [
+      openWeb(port.url, { origin: "http://127.0.0.1:1" }),
+      openWeb(port.url, { origin: origin.replace("127.0.0.1", "example.invalid") }),
+      openWeb(port.url, { origin, headers: { host: "example.invalid" } }),
+      openWeb(port.url),
+      openWeb(`${port.url}0`, { origin }),
+    ];
+    for (const answer of await Promise.all(tries.map((each) => each.then(() => "open", String))))
+      expect(answer).to.contain("403");
+  });
+
+  it("is not known to the console of a test server", async () => {
+    expect(await (await fetch(`${server.console}place.json`)).json()).to.deep.equal({ isReadOnly: false });
+  });
+
+  it("says what is wrong with an order", async () => {
+    const { error } = await ordered([{ do: "stop", id: 4 }], (state) => state.error !== undefined);
+    expect(error).to.equal("there is no member 4; write a number from 1 to 3");
+  });
+
+  it("mends one line, and leaves the others of its members cut", async () => {
+    const cuts = [2, 3].map((other) => ({ do: "cut", id: 1, other }));
+    await ordered(cuts, ({ members }) => members[0].cutFrom.length === 2 && members[0].role === null);
+    const mended = await ordered(
+      [{ do: "mend", id: 2, other: 1 }],
+      ({ members }) => members[0].cutFrom.length < 2,
+    );
+    expect(mended.members.map(({ cutFrom }) => cutFrom)).to.deep.equal([[3], [], [1]]);
+  });
+});
