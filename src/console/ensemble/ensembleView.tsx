@@ -22,10 +22,20 @@ const elections = computed(() =>
   ),
 );
 
+/** Whether the page still waits for the first word of the member that the address names. */
+const isAwaited = computed(() =>
+  feeds.value.some(
+    ({ id, feed }) =>
+      String(id) === route.value.parts[1] && feed.meetings.value === 0 && feed.trouble.value === null,
+  ),
+);
+
 /** The election that the address names: `#/ensemble/election/2/1769868239000`. */
 const linked = computed(() => {
   const [kind, member, at] = route.value.parts;
-  return kind === "election" ? linkedElection(elections.value, Number(member), Number(at)) : undefined;
+  return kind === "election" && !isAwaited.value
+    ? linkedElection(elections.value, Number(member), Number(at))
+    : undefined;
 });
 
 /** The key of the story that the address names. */
@@ -92,8 +102,7 @@ function LinkNote({ past }: { readonly past: Signal<PastTxn | null> }): JSX.Elem
   }
   const self = linked.value?.self;
   const named = feeds.value.filter(({ id }) => String(id) === member);
-  const isAwaited = named.some(({ feed }) => feed.meetings.value === 0 && feed.trouble.value === null);
-  if (String(self) === member || isAwaited) return null;
+  if (String(self) === member || isAwaited.value) return null;
   return (
     <div class="ensemble-notes">
       <p class="note warning">

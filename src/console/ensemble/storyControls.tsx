@@ -77,7 +77,7 @@ function Steps({ player }: { readonly player: StoryPlayer }): JSX.Element {
             type="button"
             class="quiet"
             // A narrow page shows no text on it.
-            aria-label={afterMs === null ? chapter : `${chapter} ${shortMs(afterMs)}`}
+            title={chapter}
             aria-current={i === index ? "step" : undefined}
             onClick={() => player.stepTo(i)}
           >
