@@ -28,7 +28,8 @@ export class ConsoleServer {
     this.url = `http://127.0.0.1:${adminPort}/`;
   }
 
-  static async create(): Promise<ConsoleServer> {
+  /** @param more Keys of its zoo.cfg beside the usual ones, or in their place. */
+  static async create(more: Readonly<Record<string, string>> = {}): Promise<ConsoleServer> {
     const folder = await mkdtemp(join(tmpdir(), "console-"));
     const [port = 0, adminPort = 0] = await freePorts(2);
     const settings = {
@@ -41,6 +42,7 @@ export class ConsoleServer {
       "admin.serverPort": adminPort,
       "zabra.console": true,
       "zookeeper.extendedTypesEnabled": true,
+      ...more,
     };
     const lines = Object.entries(settings).map(([key, value]) => `${key}=${value}\n`);
     await writeFile(join(folder, "zoo.cfg"), lines.join(""));

@@ -1,5 +1,6 @@
 import { chooseZnode, chosenPath } from "../pageRoute.ts";
-import { parentOf } from "../nameText.ts";
+import { mark, marks } from "../chores/marks.ts";
+import { childPath, parentOf } from "../nameText.ts";
 import type { TreeRow } from "./levelTree.ts";
 import { closeZnode, openZnode, tree } from "./openZnodes.ts";
 
@@ -16,6 +17,7 @@ let typedAt = 0;
  * nothing. `pageRows` is the number of rows on the screen.
  */
 export function onTreeKey(event: KeyboardEvent, path: string, pageRows: number): boolean {
+  if (onMarkKey(event, path)) return true;
   if (event.ctrlKey || event.metaKey || event.altKey || event.isComposing) return false;
   const index = tree.indexOf(path);
   switch (event.key) {
@@ -49,6 +51,34 @@ export function onTreeKey(event: KeyboardEvent, path: string, pageRows: number):
       // No name has a slash. It begins a path in the search.
       return event.key.length === 1 && event.key !== "/" && chooseTyped(event.key, index, event.timeStamp);
   }
+}
+
+/** Marks znodes: Shift with Space or an arrow, Control with Space, and Control with A for all siblings. */
+function onMarkKey({ key, shiftKey, ctrlKey, metaKey, altKey }: KeyboardEvent, path: string): boolean {
+  const isCommand = (ctrlKey || metaKey) && !altKey;
+  const parent = parentOf(path);
+  if (key === " " && (shiftKey || isCommand)) mark([path], !marks.value.has(path));
+  else if (key === "a" && isCommand)
+    mark(
+      tree.childrenOf(parent).map((name) => childPath(parent, name)),
+      true,
+    );
+  else if (key === "Escape" && marks.value.size > 0) marks.value = new Set();
+  else if (shiftKey && (key === "ArrowDown" || key === "ArrowUp")) {
+    chooseRow(tree.indexOf(path) + (key === "ArrowDown" ? 1 : -1));
+    mark([path, chosenPath.value], true);
+  } else return false;
+  return true;
+}
+
+/** Marks the rows from the chosen one to another one. */
+export function markUpTo(path: string): void {
+  const [from, to] = [tree.indexOf(chosenPath.value), tree.indexOf(path)];
+  const rows = tree.rows(from === -1 ? to : Math.min(from, to), Math.max(from, to) + 1);
+  mark(
+    rows.map((row) => row.path),
+    true,
+  );
 }
 
 /** Opens a closed znode, and closes an open one. */

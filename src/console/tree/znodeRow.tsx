@@ -1,10 +1,11 @@
 import type { JSX } from "preact";
+import { mark, marks } from "../chores/marks.ts";
 import { chooseZnode } from "../pageRoute.ts";
 import { nameText } from "../nameText.ts";
 import type { TreeRow } from "./levelTree.ts";
 import { refusalOf } from "./openZnodes.ts";
 import { factsOf, settled } from "./rowFacts.ts";
-import { toggle } from "./treeKeys.ts";
+import { markUpTo, toggle } from "./treeKeys.ts";
 
 interface RowProps {
   readonly row: TreeRow;
@@ -24,7 +25,13 @@ export function ZnodeRow({ row, index, isChosen, isActive }: RowProps): JSX.Elem
   const isEphemeral = facts !== null && facts.stat.ephemeralOwner > 0n;
   const canOpen = children > 0 || (isOpen && facts === null);
   const refusal = isOpen ? refusalOf(path) : undefined;
+  const isMarked = marks.value.has(path);
   const onClick = (event: MouseEvent): void => {
+    if (event.shiftKey || event.ctrlKey || event.metaKey) {
+      if (event.shiftKey) markUpTo(path);
+      else mark([path], !isMarked);
+      return chooseZnode(path, { replace: true });
+    }
     const onArrow = event.target instanceof Element && event.target.closest(".tree-arrow") !== null;
     // The second half of a double click would undo the first.
     if (!onArrow && event.detail > 1) return;
@@ -42,7 +49,8 @@ export function ZnodeRow({ row, index, isChosen, isActive }: RowProps): JSX.Elem
       aria-posinset={place}
       aria-setsize={siblings}
       aria-expanded={canOpen ? isOpen : undefined}
-      aria-selected={isChosen}
+      aria-current={isChosen}
+      aria-selected={marks.value.size > 0 ? isMarked : isChosen}
       tabIndex={isActive ? 0 : -1}
       style={{ "--index": index, "--depth": depth - 1 }}
       onClick={onClick}
@@ -58,6 +66,11 @@ export function ZnodeRow({ row, index, isChosen, isActive }: RowProps): JSX.Elem
       <span class="tree-name" title={nameText(path)}>
         {nameText(name)}
       </span>
+      {isMarked && (
+        <span class="tree-mark" aria-hidden="true">
+          ✓ marked
+        </span>
+      )}
       {isEphemeral && (
         <span class="tree-mark" aria-hidden="true">
           ephemeral

@@ -48,6 +48,7 @@ export function ZnodeTree(): JSX.Element {
         class="tree-rows"
         role="tree"
         aria-label="Znodes"
+        aria-multiselectable
         style={{ "--count": tree.rowCount }}
         onKeyDown={onKeyDown}
       >

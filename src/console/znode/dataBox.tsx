@@ -2,22 +2,44 @@ import { useSignal } from "@preact/signals";
 import type { JSX } from "preact";
 import { useLayoutEffect, useMemo, useRef } from "preact/hooks";
 import type { Stat } from "../../../protocol/records/client.ts";
+import { unpackedBytesMax } from "../chores/gzip.ts";
+import { saveFile } from "../chores/transferChores.tsx";
+import { nameOf } from "../nameText.ts";
+import { place } from "../pagePlace.ts";
 import { sizeWords } from "../timeWords.ts";
 import { DataEditor, drafts, keepDraft } from "./dataEditor.tsx";
 import { editableData, editRefusal, formsOf, hexBytesMax, shownData, type DataForm } from "./dataForms.ts";
 import { DataText } from "./dataText.tsx";
 import { ImageView } from "./imageView.tsx";
+import type { Gzip } from "./shownZnode.ts";
 
 interface DataBoxProps {
   readonly path: string;
   readonly data: Uint8Array;
   readonly stat: Stat;
+  readonly gzip: Gzip;
 }
 
 const titles: Readonly<Record<DataForm, string>> = { text: "Text", json: "JSON", hex: "Hex", image: "Image" };
 
+const gzipNotes: Readonly<Partial<Record<Gzip, string>>> = {
+  damaged: "These data begin as gzip does, but are damaged or something else.",
+  "too large": `These data are gzip. A page unpacks up to ${sizeWords(unpackedBytesMax)}, and they hold more.`,
+};
+
+/** Gzip may hold more than a browser lays out in a moment. */
+const unpackedShownMax = 1.1e6;
+const cutNote = `A page shows and changes up to ${sizeWords(unpackedShownMax)} of gzip. The download has all of it.`;
+
+/** Returns what is shown of much data. It ends between two characters of UTF-8. */
+function beginningOf(data: Uint8Array): Uint8Array {
+  let end = unpackedShownMax;
+  while (end > unpackedShownMax - 3 && data[end] >> 6 === 2) end--;
+  return data.subarray(0, end);
+}
+
 /** The data of a znode in a form that suits them, and the way to change them. */
-export function DataBox({ path, data, stat }: DataBoxProps): JSX.Element {
+export function DataBox({ path, data, stat, gzip }: DataBoxProps): JSX.Element {
   const wanted = useSignal<DataForm | null>(null);
   const edit = useRef<HTMLButtonElement>(null);
   const draft = drafts.value.get(path);
@@ -28,13 +50,16 @@ export function DataBox({ path, data, stat }: DataBoxProps): JSX.Element {
     if (wasEditing.current && document.activeElement === document.body) edit.current?.focus();
     wasEditing.current = isEditing;
   }, [isEditing]);
-  const forms = useMemo(() => formsOf(data), [data]);
+  const isCut = gzip === "unpacked" && data.length > unpackedShownMax;
+  const part = useMemo(() => (isCut ? beginningOf(data) : data), [data]);
+  const forms = useMemo(() => formsOf(part), [part]);
   if (isEditing) return <DataEditor path={path} draft={draft} data={data} stat={stat} />;
   const form = forms.find((each) => each === wanted.value) ?? forms[0];
-  const refusal = editRefusal(data, form);
+  const { isReadOnly } = place.value;
+  const refusal = isCut ? cutNote : isReadOnly ? null : editRefusal(data, form);
   const change = (): void => {
-    const text = editableData(data, form);
-    if (text !== null) keepDraft(path, { form, text, before: data, stat });
+    const text = isCut ? null : editableData(data, form);
+    if (text !== null) keepDraft(path, { form, text, before: data, stat, isPacked: gzip === "unpacked" });
   };
   return (
     <section class="data-box" aria-label="Data and their form">
@@ -52,18 +77,29 @@ export function DataBox({ path, data, stat }: DataBoxProps): JSX.Element {
             </label>
           ))}
         </div>
-        <span class="data-size faint">{sizeWords(data.length)}</span>
-        <button
-          type="button"
-          ref={edit}
-          aria-disabled={refusal !== null}
-          title={refusal ?? undefined}
-          onClick={change}
-        >
-          Edit
-        </button>
+        <span class="data-size faint">
+          {sizeWords(data.length)}
+          {gzip === "unpacked" && `, as gzip ${sizeWords(stat.dataLength)}`}
+        </span>
+        {isCut && (
+          <button type="button" onClick={() => saveFile(new Blob([data.slice()]), nameOf(path))}>
+            Download
+          </button>
+        )}
+        {!isReadOnly && (
+          <button
+            type="button"
+            ref={edit}
+            aria-disabled={refusal !== null}
+            title={refusal ?? undefined}
+            onClick={change}
+          >
+            Edit
+          </button>
+        )}
       </div>
-      <DataView data={data} form={form} refusal={refusal} />
+      <DataView data={part} form={form} refusal={refusal} />
+      {gzip in gzipNotes && <p class="data-note">{gzipNotes[gzip]}</p>}
     </section>
   );
 }

@@ -3,11 +3,12 @@ import type { JSX } from "preact";
 import { useLayoutEffect, useRef } from "preact/hooks";
 import type { Stat } from "../../../protocol/records/client.ts";
 import { errorText } from "../../core/thrown.ts";
+import { bytesIn, packed } from "../chores/gzip.ts";
 import { zk } from "../pageSession.ts";
 import { dataOfText, shownData, type DataForm } from "./dataForms.ts";
 import { DataText } from "./dataText.tsx";
 import { changedText, fieldText, firstLineEnd } from "./lineEnds.ts";
-import { showSaved } from "./shownZnode.ts";
+import { contentOf, showSaved } from "./shownZnode.ts";
 
 /** Data that somebody is changing. */
 interface Draft {
@@ -17,6 +18,8 @@ interface Draft {
   readonly before: Uint8Array;
   /** Their stat. A znode that has taken the path may have the same version, but another mzxid. */
   readonly stat: Stat;
+  /** Whether the znode holds them as gzip. */
+  readonly isPacked: boolean;
 }
 
 const draftsNow = signal<ReadonlyMap<string, Draft>>(new Map());
@@ -38,11 +41,13 @@ function dropDraft(path: string): void {
  * Saves a draft if the znode has still the version that it began with. Rejects with an error for the reader,
  * such as a `BadVersionError` after somebody else's change.
  */
-async function saveDraft(path: string, { text, form, before, stat }: Draft): Promise<void> {
+async function saveDraft(path: string, { text, form, before, stat, isPacked }: Draft): Promise<void> {
   const session = zk.value;
   if (session === null) throw new Error("There is no connection to the server");
   const data = dataOfText(text, form, before);
-  showSaved(path, data, await session.set(path, data, { version: stat.version }));
+  const stored = isPacked ? await bytesIn(await packed(new Blob([data.slice()]))) : data;
+  const saved = await session.set(path, stored, { version: stat.version });
+  showSaved(path, await contentOf(stored), saved);
   dropDraft(path);
 }
 
@@ -98,7 +103,7 @@ export function DataEditor({ path, draft, data, stat }: DataEditorProps): JSX.El
     >
       <div class="data-bar">
         <strong>Changing the data</strong>
-        <span class="data-size faint" />
+        <span class="data-size faint">{draft.isPacked && "saved as gzip"}</span>
         <button type="button" onClick={() => dropDraft(path)}>
           Cancel
         </button>

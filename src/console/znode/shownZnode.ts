@@ -4,9 +4,18 @@ import type { AclEntry, ZooKeeper } from "../../client/browser/browserClient.ts"
 import { limitsPath, statsPath } from "../../core/tree/quota/quotaPaths.ts";
 import { StatsTrack } from "../../core/tree/quota/statsTrack.ts";
 import { errorText } from "../../core/thrown.ts";
+import { isGzip, unpacked, unpackedBytesMax } from "../chores/gzip.ts";
 import { chosenPath } from "../pageRoute.ts";
 import { keepReading } from "../followZnode.ts";
 import { zk } from "../pageSession.ts";
+
+/** Whether the znode holds gzip, and if so whether the data are what is in it, or why not. */
+export type Gzip = "none" | "unpacked" | "damaged" | "too large";
+
+interface Content {
+  readonly data: Uint8Array;
+  readonly gzip: Gzip;
+}
 
 /** What the server has said about the chosen znode. */
 export interface ShownZnode {
@@ -16,6 +25,7 @@ export interface ShownZnode {
   readonly stat: Stat | null;
   /** The data, or why they cannot be read. */
   readonly data: Uint8Array | string;
+  readonly gzip: Gzip;
   readonly acl: readonly AclEntry[] | string;
   readonly quota: { readonly limits: StatsTrack; readonly used: StatsTrack } | null;
 }
@@ -32,10 +42,10 @@ const shownNow = signal<ShownZnode | null>(null);
 export const shownZnode: ReadonlySignal<ShownZnode | null> = shownNow;
 
 /** Shows what the page has written itself, without waiting for the watch. */
-export function showSaved(path: string, data: Uint8Array, stat: Stat): void {
+export function showSaved(path: string, content: Content, stat: Stat): void {
   const now = shownNow.value;
   if (now?.path === path && (now.stat === null || now.stat.mzxid < stat.mzxid))
-    shownNow.value = { ...now, data, stat };
+    shownNow.value = { ...now, ...content, stat };
 }
 
 /** Follows the address while the tree is shown. Returns a function that ends it. */
@@ -79,10 +89,16 @@ async function readZnode(session: ZooKeeper, path: string, known: ShownZnode | n
     path,
     isMissing: stat === null,
     stat: typeof stat === "string" ? null : typeof found === "string" ? stat : found.stat,
-    data: typeof found === "string" ? found : found.data,
+    ...(typeof found === "string" ? { data: found, gzip: "none" } : await contentOf(found.data)),
     acl: typeof acl === "string" ? acl : acl.acl,
     quota: await quota,
   };
+}
+
+/** Unpacks gzip, which Curator writes. */
+export async function contentOf(stored: Uint8Array): Promise<Content> {
+  const plain = isGzip(stored) ? await unpacked(stored, unpackedBytesMax) : "none";
+  return typeof plain === "string" ? { data: stored, gzip: plain } : { data: plain, gzip: "unpacked" };
 }
 
 async function readQuota(session: ZooKeeper, path: string): Promise<ShownZnode["quota"]> {

@@ -11,7 +11,7 @@ import { zk } from "../pageSession.ts";
 import { useWatchers } from "../sessions/useWatchers.ts";
 import type { ShownZnode } from "./shownZnode.ts";
 import type { AclEntry } from "../../client/browser/browserClient.ts";
-import { nameText } from "../nameText.ts";
+import { permissionWords, whoWords } from "../chores/lostAccess.ts";
 
 /** What is known of a znode beside its data, in words. */
 export function ZnodeFacts({
@@ -191,7 +191,7 @@ function AccessList({ acl }: { readonly acl: readonly AclEntry[] }): JSX.Element
     <>
       {acl.slice(0, shown.value).map((entry, i) => (
         <p key={i}>
-          <strong>{whoWords(entry)}</strong> {permissionWords(entry)}
+          <strong>{whoWords(entry)}</strong> may {permissionWords(entry.perms)}
         </p>
       ))}
       {left > 0 && (
@@ -201,27 +201,4 @@ function AccessList({ acl }: { readonly acl: readonly AclEntry[] }): JSX.Element
       )}
     </>
   );
-}
-
-const words: Readonly<Record<string, string>> = {
-  r: "read",
-  w: "write",
-  c: "create children",
-  d: "delete children",
-  a: "change this list",
-};
-
-/** Says who an entry of an ACL is about. */
-function whoWords({ scheme, id }: AclEntry): string {
-  if (scheme === "world") return "Anyone";
-  // After the colon comes a hash of the password, which tells a reader nothing.
-  return nameText(scheme === "digest" ? (id.split(":")[0] ?? id) : `${scheme} ${id}`);
-}
-
-/** Says what an entry of an ACL allows. */
-function permissionWords({ perms }: AclEntry): string {
-  if (perms.length === Object.keys(words).length) return "may do everything";
-  const allowed = Object.keys(words).flatMap((letter) => (perms.includes(letter) ? [words[letter]] : []));
-  if (allowed.length === 0) return "may do nothing";
-  return `may ${new Intl.ListFormat("en").format(allowed)}`;
 }

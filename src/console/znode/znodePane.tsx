@@ -1,13 +1,14 @@
 import { useSignal } from "@preact/signals";
 import type { JSX } from "preact";
 import { useEffect } from "preact/hooks";
+import { ChoreButtons, MarkedBar } from "../chores/choreButtons.tsx";
+import { place } from "../pagePlace.ts";
 import { chosenPath, hrefOfZnode, partsOf } from "../pageRoute.ts";
 import { nameText } from "../nameText.ts";
 import { connection } from "../pageSession.ts";
 import { CreateDialog } from "./createDialog.tsx";
 import { DataBox } from "./dataBox.tsx";
-import { DeleteDialog } from "./deleteDialog.tsx";
-import { followChosen, shownZnode } from "./shownZnode.ts";
+import { followChosen, shownZnode, type ShownZnode } from "./shownZnode.ts";
 import { ZnodeFacts } from "./znodeFacts.tsx";
 
 /** The chosen znode: its path, its data, and what else is known of it. */
@@ -26,19 +27,20 @@ export function ZnodePane(): JSX.Element {
       </section>
     );
   if (znode === null) return <section class="znode-pane" aria-label="Znode" />;
-  const { path, isMissing, stat, data } = znode;
+  const { path, isMissing, stat, data, gzip } = znode;
   return (
     <section class="znode-pane" aria-label="Znode">
+      <MarkedBar />
       <header class="znode-header">
         <PathLinks path={path} />
-        {!isMissing && <Actions path={path} />}
+        {!isMissing && <Actions znode={znode} />}
       </header>
       {isMissing ? (
         <p class="note">There is no znode {nameText(path)}.</p>
       ) : (
         <div class="znode-body">
           {typeof data !== "string" && stat !== null ? (
-            <DataBox key={path} path={path} data={data} stat={stat} />
+            <DataBox key={path} path={path} data={data} stat={stat} gzip={gzip} />
           ) : (
             <p class="note warning znode-refusal">{data}</p>
           )}
@@ -72,25 +74,18 @@ function PathLinks({ path }: { readonly path: string }): JSX.Element {
   );
 }
 
-function Actions({ path }: { readonly path: string }): JSX.Element {
+function Actions({ znode: { path, acl } }: { readonly znode: ShownZnode }): JSX.Element {
   // A question about another znode goes with it.
-  const open = useSignal<{ readonly what: "create" | "delete"; readonly path: string } | null>(null);
-  const what = open.value?.path === path ? open.value.what : null;
-  const close = (): void => void (open.value = null);
-  // The servers keep these for themselves.
-  const isFixed = path === "/" || path === "/zookeeper" || path.startsWith("/zookeeper/");
+  const parent = useSignal<string | null>(null);
   return (
     <div class="znode-actions">
-      <button type="button" onClick={() => (open.value = { what: "create", path })}>
-        New child
-      </button>
-      {!isFixed && (
-        <button type="button" onClick={() => (open.value = { what: "delete", path })}>
-          Delete…
+      {!place.value.isReadOnly && (
+        <button type="button" onClick={() => (parent.value = path)}>
+          New child
         </button>
       )}
-      {what === "create" && <CreateDialog parent={path} onClose={close} />}
-      {what === "delete" && <DeleteDialog path={path} onClose={close} />}
+      <ChoreButtons path={path} acl={acl} />
+      {parent.value === path && <CreateDialog parent={path} onClose={() => (parent.value = null)} />}
     </div>
   );
 }

@@ -1,0 +1,254 @@
+import { deepStrictEqual, equal, ok, rejects } from "node:assert/strict";
+import { readFile } from "node:fs/promises";
+import { gunzipSync, gzipSync } from "node:zlib";
+import type { Page } from "playwright-core";
+import { OpCode } from "../../protocol/opcodes.ts";
+import { connect, NotReadOnlyError } from "../../src/client/node/nodeClient.ts";
+import { atRequest, dialogOf, fill, meanwhile, push, says, textAt, tool } from "./choreStage.ts";
+import { ConsoleServer } from "./consoleServer.ts";
+import { fitsEveryReader, press, typeInto } from "./readers.ts";
+import { dataOf, rowOf, until, untilData, visit, type Scenario, type Stage } from "./scenario.ts";
+
+/** Creates znodes with all that a copy or a file has to keep. */
+async function plant(stage: Stage, root: string): Promise<void> {
+  const { zk } = stage;
+  await zk.create(root, 'é "text"\n');
+  await zk.create(`${root}/bytes`, Uint8Array.of(0, 255, 1), { acl: "read" });
+  await zk.create(`${root}/jobs`);
+  for (let i = 0; i < 3; i++) await zk.create(`${root}/jobs/j`, "", { mode: "persistent-sequential" });
+  await zk.delete(`${root}/jobs/j0000000002`);
+  // The shell creates a znode without data, which is not the same as empty data.
+  await tool(stage, "shell", "create", `${root}/null`);
+  await zk.create(`/zookeeper/quota${root}/zookeeper_limits`, "count=50,bytes=-1", { parents: true });
+  await zk.create(`/zookeeper/quota${root}/zookeeper_stats`, "count=0,bytes=0");
+}
+
+async function choose(page: Page, buffer: Buffer): Promise<void> {
+  const chooser = page.waitForEvent("filechooser");
+  await press(page, page.getByLabel("File of an export"), "Space");
+  await (await chooser).setFiles({ name: "znodes", mimeType: "application/octet-stream", buffer });
+  await push(page, "Preview");
+}
+
+export const choreScenarios: readonly Scenario[] = [
+  {
+    title: "chores: a copy and a move keep what the export shows, and a move leaves what has changed",
+    async run(stage) {
+      const { page, zk } = stage;
+      await plant(stage, "/src");
+      const lines = await tool(stage, "export", "--path", "/src");
+      ok(lines.includes('"data":null') && lines.includes('"next":3') && lines.includes("count=50"), lines);
+      await visit(stage, "tree/src");
+      await push(page, "Copy…");
+      for (const [to, refusal] of [
+        ["/src/in", "cannot go into itself"],
+        ["no path", "is no path of a znode"],
+        ["/none/x", "There is no znode /none"],
+        ["/dst", "This creates"],
+      ]) {
+        await typeInto(page, page.getByLabel("New path"), to);
+        await page.keyboard.press("Enter");
+        await says(page, refusal);
+      }
+      await fitsEveryReader(page, "the plan of a copy");
+      await push(page, "Copy 6 znodes");
+      await says(page, "Done: /src copied to /dst");
+      await push(page, "Close");
+      await push(page, "Move…");
+      await typeInto(page, page.getByLabel("New path"), "/moved");
+      await page.keyboard.press("Enter");
+      await says(page, "This deletes");
+      await zk.setAcl("/dst/jobs", "open");
+      await push(page, "Move 6 znodes");
+      await says(page, "Somebody has changed /dst/jobs meanwhile");
+      equal(await zk.exists("/moved"), null);
+      await push(page, "Look again");
+      await push(page, "Move 6 znodes");
+      await says(page, "Done");
+      deepStrictEqual([await zk.exists("/dst"), await zk.exists("/zookeeper/quota/dst")], [null, null]);
+      equal(await tool(stage, "export", "--path", "/moved"), lines.replaceAll("/src", "/moved"));
+    },
+  },
+  {
+    title: "chores: several znodes are marked with the keyboard, moved and deleted",
+    async run(stage) {
+      const { page, zk } = stage;
+      await fill(zk, "/some", 4);
+      await zk.create("/box");
+      await visit(stage, "tree/some/n00000");
+      await press(page, rowOf(page, "n00000"), "Shift+ArrowDown");
+      await page.keyboard.press("End");
+      await page.getByText("2 marked").waitFor();
+      await rowOf(page, "n00003").click({ modifiers: ["ControlOrMeta"] });
+      equal(await page.getByRole("treeitem", { selected: true }).count(), 3);
+      await fitsEveryReader(page, "the tree with marks, and a znode");
+      await push(page, "Move marked…");
+      await typeInto(page, page.getByLabel("Into the znode"), "/box");
+      await page.keyboard.press("Enter");
+      await push(page, "Move 3 znodes");
+      await says(page, "Done");
+      deepStrictEqual(await zk.children("/box"), ["n00000", "n00001", "n00003"]);
+      await visit(stage, "tree/box/n00001");
+      await press(page, rowOf(page, "n00001"), "ControlOrMeta+a");
+      await page.keyboard.press("Shift+Space");
+      await push(page, "Delete marked…");
+      await says(page, "This deletes 2 znodes: /box/n00000, /box/n00003");
+      await fitsEveryReader(page, "the question before a deletion");
+      // Another znode takes the path, with the same version.
+      await zk.multi([{ delete: "/box/n00003" }, { create: "/box/n00003" }]);
+      await push(page, "Delete 2 znodes");
+      await says(page, "Somebody has changed /box/n00003 meanwhile");
+      await says(page, "Nothing has changed");
+      await push(page, "Look again");
+      await push(page, "Delete 2 znodes");
+      await dialogOf(page).waitFor({ state: "detached" });
+      deepStrictEqual(await zk.children("/box"), ["n00001"]);
+    },
+  },
+  {
+    title: "chores: a large move says what is done after a lost connection, and goes on",
+    async run(stage) {
+      const { page, zk } = stage;
+      await fill(zk, "/big", 20, "x".repeat(100_000));
+      await visit(stage, "tree/big");
+      await push(page, "Move…");
+      await typeInto(page, page.getByLabel("New path"), "/big2");
+      await page.keyboard.press("Enter");
+      await atRequest(page, OpCode.multi, 1, "answer lost");
+      await push(page, "Move 21 znodes");
+      await says(page, "Done: the part that creates 6 znodes");
+      await says(page, "so done or not: the part that creates 5 znodes");
+      await says(page, /Not done: the part that deletes 21 znodes/);
+      await fitsEveryReader(page, "a chore that has lost its connection");
+      await atRequest(page, OpCode.multi, 0, "lost");
+      await push(page, "Go on");
+      await says(page, "Done: the part that creates 11 znodes");
+      // The source changes after its copy was written.
+      await atRequest(page, OpCode.multi, 1, "held");
+      await push(page, "Go on");
+      await meanwhile(page, () => zk.set("/big/n00000", "late"));
+      await says(page, "Somebody has changed /big/n00000 meanwhile");
+      equal(await textAt(zk, "/big/n00000"), "late");
+      equal(await zk.countBelow("/big"), 20);
+    },
+  },
+  {
+    title: "chores: an ACL names who loses access, the reader too, and overwrites nobody's change",
+    async run(stage) {
+      const { page, zk } = stage;
+      await fill(zk, "/acl", 2);
+      await visit(stage, "tree/acl");
+      await push(page, "Access…");
+      const preview = async (entries: string): Promise<void> => {
+        await typeInto(page, page.getByLabel("Entries"), entries);
+        await push(page, "Preview");
+      };
+      await preview("digest:bob:secret:cdrwa");
+      await says(page, "Line 1: a digest has the hash");
+      await press(page, page.getByLabel("Also for all below it"), "Space");
+      await preview("world:anyone:r\nip:127.0.0.0/8:cda");
+      await says(page, "You lose the right to write at 3 znodes");
+      await says(page, /Anyone without an entry loses the right to write, create/);
+      await fitsEveryReader(page, "the plan of an ACL");
+      await zk.setAcl("/acl/n00001", [{ scheme: "world", id: "anyone", perms: "ra" }]);
+      await push(page, "Change 3 ACLs");
+      await says(page, "Somebody has changed /acl/n00001 meanwhile");
+      await says(page, "Not done: the part that changes the ACL of 1 znode: /acl/n00001");
+      equal((await zk.getAcl("/acl/n00001")).acl[0].perms, "ra");
+      await push(page, "Look again");
+      await atRequest(page, OpCode.setACL, 0, "answer lost");
+      await push(page, "Change 1 ACL");
+      await push(page, "Go on");
+      await says(page, "Done.");
+      for (const path of ["/acl", "/acl/n00000", "/acl/n00001"]) equal((await zk.getAcl(path)).acl.length, 2);
+    },
+  },
+  {
+    title: "chores: an export is the file of the command, and an import takes it, also as gzip",
+    async run(stage) {
+      const { page, zk } = stage;
+      await plant(stage, "/out");
+      const lines = await tool(stage, "export", "--path", "/out");
+      await visit(stage, "tree/out");
+      await push(page, "Export…");
+      await press(page, page.getByLabel("Pack it with gzip"), "Space");
+      const download = page.waitForEvent("download");
+      await push(page, "Export");
+      const file = await (await download).path();
+      equal(gunzipSync(await readFile(file)).toString(), lines);
+      await fitsEveryReader(page, "an export");
+      await push(page, "Close");
+      await push(page, "Import…");
+      const other = lines.replaceAll("/out", "/in");
+      await choose(page, gzipSync(other).subarray(0, -9));
+      await says(page, "is gzip, but damaged or not complete");
+      await choose(page, Buffer.from(`${other}{"path":"/in/x","base64":"?"}\n`));
+      await says(page, /Line 9: base64 is/);
+      await fitsEveryReader(page, "a refused import");
+      await choose(page, gzipSync(other));
+      await push(page, "Import");
+      await says(page, "Done.");
+      equal(await tool(stage, "export", "--path", "/in"), other);
+      await choose(page, Buffer.from('\ufeff{"path":"/out","data":"mine"}\r\n'));
+      await says(page, "This changes the data of 1 znode: /out");
+      await zk.set("/out", "theirs");
+      await push(page, "Import");
+      await says(page, "Somebody has changed /out meanwhile");
+      equal(await textAt(zk, "/out"), "theirs");
+      await tool(stage, "import", "--yes", file);
+      equal(await textAt(zk, "/out"), 'é "text"\n');
+    },
+  },
+  {
+    title: "chores: gzip is shown unpacked, saved as gzip and searched, within a bound",
+    async run(stage) {
+      const { page, zk } = stage;
+      await zk.create("/gz/app", gzipSync('{"host":"Old.example"}'), { parents: true });
+      await zk.create("/gz/bomb", gzipSync(Buffer.alloc(17e6)));
+      await zk.create("/gz/new.example");
+      await zk.create("/gz/closed", "new.example", { acl: [{ scheme: "ip", id: "10.0.0.1", perms: "r" }] });
+      await visit(stage, "tree/gz/bomb");
+      await page.getByText("A page unpacks up to 16 MB").waitFor();
+      await visit(stage, "tree/gz/app");
+      await untilData(page, '{\n  "host": "Old.example"\n}');
+      await push(page, "Edit");
+      await typeInto(page, dataOf(page), '{"host": "New.example"}');
+      await push(page, "Save");
+      await page.getByText(/bytes, as gzip/).waitFor();
+      equal(gunzipSync((await zk.get("/gz/app")).data).toString(), '{"host":"New.example"}');
+      await visit(stage, "tree/gz");
+      await push(page, "Search…");
+      await page.keyboard.type("new.ex\n");
+      await says(page, "Looked at 5 znodes, and found 2");
+      await says(page, "may not look into or below 1 znode: /gz/closed");
+      await says(page, "Too large to unpack: 1 znode: /gz/bomb");
+      await fitsEveryReader(page, "what a search has found");
+      await press(page, dialogOf(page).getByRole("link", { name: "/gz/app" }));
+      await untilData(page, '{\n  "host": "New.example"\n}');
+    },
+  },
+  {
+    title: "chores: a console that only reads has no button that changes anything",
+    async run(stage) {
+      const { page } = stage;
+      const server = await ConsoleServer.create({ "zabra.console": "read" });
+      try {
+        const zk = await server.connect();
+        await zk.create("/wall", "as is");
+        await zk.close();
+        await visit({ ...stage, server }, "tree/wall");
+        await untilData(page, "as is");
+        await page.getByText("changes nothing").waitFor();
+        await push(page, "Mark");
+        const names = () => page.getByRole("main").getByRole("button").allInnerTexts();
+        const wanted = "Export marked…,Unmark,Search…,Export…,Mark";
+        await until(names, (now) => now.join() === wanted);
+        const web = await connect(`${server.url.replace("http", "ws")}zk`);
+        await rejects(web.set("/wall", "other"), NotReadOnlyError).finally(() => web.close());
+      } finally {
+        await page.goto("about:blank");
+        await server.remove();
+      }
+    },
+  },
+];

@@ -1,0 +1,83 @@
+import { execFile } from "node:child_process";
+import { fileURLToPath } from "node:url";
+import { promisify } from "node:util";
+import type { Locator, Page } from "playwright-core";
+import type { ZooKeeper } from "../../src/client/node/nodeClient.ts";
+import { press } from "./readers.ts";
+import { until, type Stage } from "./scenario.ts";
+
+const program = fileURLToPath(new URL("../../dist/bin/zabra.js", import.meta.url));
+
+/** Runs a tool of `zabra` against the server of the stage. Resolves with its standard output. */
+export async function tool({ server }: Stage, name: string, ...words: string[]): Promise<string> {
+  const all = [program, name, "--server", `127.0.0.1:${server.port}`, ...words];
+  return (await promisify(execFile)(process.execPath, all)).stdout;
+}
+
+export const dialogOf = (page: Page): Locator => page.getByRole("dialog");
+
+/** Presses a button of the page with the keyboard. */
+export function push(page: Page, name: string): Promise<void> {
+  return press(page, page.getByRole("button", { name, exact: true }));
+}
+
+/** Waits until the dialog says something. */
+export async function says(page: Page, text: string | RegExp): Promise<void> {
+  try {
+    await dialogOf(page).getByText(text).waitFor();
+  } catch (cause) {
+    throw new Error(`the dialog says ${String(await dialogOf(page).allInnerTexts())}`, { cause });
+  }
+}
+
+export async function textAt(zk: ZooKeeper, path: string): Promise<string> {
+  return Buffer.from((await zk.get(path)).data).toString();
+}
+
+/** Creates a znode with children `n00000`, `n00001` and so on. */
+export async function fill(zk: ZooKeeper, path: string, count: number, data = ""): Promise<void> {
+  await zk.create(path, "", { parents: true });
+  const ops = Array.from({ length: count }, (_, i) => ({
+    create: `${path}/n${String(i).padStart(5, "0")}`,
+    data,
+  }));
+  const step = Math.max(1, Math.floor(500_000 / (data.length + 100)));
+  for (let at = 0; at < count; at += step) await zk.multi(ops.slice(at, at + step));
+}
+
+/**
+ * Does something to one request of the page: to that of a type, after `passed` others of it. Its answer is
+ * lost, or the request itself, or it waits with all later ones until `release`.
+ */
+export async function atRequest(
+  page: Page,
+  type: number,
+  passed: number,
+  fate: "answer lost" | "lost" | "held",
+): Promise<void> {
+  await page.evaluate(`{
+    const send = WebSocket.prototype.send;
+    const held = [];
+    let left = ${passed};
+    window.isHeld = false;
+    window.release = () => {
+      WebSocket.prototype.send = send;
+      for (const [web, frame] of held) web.send(frame);
+    };
+    WebSocket.prototype.send = function (frame) {
+      if (typeof frame === "string") return send.call(this, frame);
+      if (!isHeld && (frame[7] !== ${type} || left-- > 0)) return send.call(this, frame);
+      if (${fate === "held"}) return void ((isHeld = true), held.push([this, frame.slice()]));
+      if (${fate === "answer lost"}) send.call(this, frame);
+      release();
+      this.close();
+    };
+  }`);
+}
+
+/** Waits until the request of `atRequest` is held, does something, and lets it go. */
+export async function meanwhile(page: Page, deed: () => Promise<unknown>): Promise<void> {
+  await until(() => page.evaluate<boolean>("isHeld"), Boolean);
+  await deed();
+  await page.evaluate("release()");
+}

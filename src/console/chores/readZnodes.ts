@@ -1,0 +1,133 @@
+import { OpCode } from "../../../protocol/opcodes.ts";
+import type { Stat } from "../../../protocol/records/client.ts";
+import { NoAuthError, NoNodeError } from "../../client/browser/browserClient.ts";
+import { isOwn } from "../../core/changes/ownPaths.ts";
+import { createdOf, emptyZnode, isHiddenAcl, type Znode, type Znodes } from "../../core/changes/znodeWalk.ts";
+import { childPath, nameOf, parentOf } from "../nameText.ts";
+import { counted, sizeWords } from "../timeWords.ts";
+import type { Work } from "./work.ts";
+
+/** What one reading of a chore takes. A page has less memory than a command. */
+export const znodesMax = 500_000;
+export const bytesMax = 256e6;
+
+/** Returns the refusal of what is beyond the bounds. */
+export function tooMuch(): Error {
+  return new Error(
+    `A page takes up to ${counted(znodesMax, "znode")} and ${sizeWords(bytesMax)} at once. ` +
+      "Choose a part, or use zabra shell, zabra export or zabra import",
+  );
+}
+
+/** A znode as the page has read it. `mzxid` tells it from another one with the same path and version. */
+export type ReadZnode = Znode & { readonly mzxid?: bigint };
+
+/** Znodes that the page has read from a server or a file, parents first. */
+export class ZnodeMap implements Znodes {
+  readonly all = new Map<string, ReadZnode>();
+  readonly #names = new Map<string, string[]>();
+
+  put(path: string, znode: ReadZnode): void {
+    if (!this.all.has(path) && path !== "/") {
+      const names = this.#names.get(parentOf(path)) ?? [];
+      names.push(nameOf(path));
+      this.#names.set(parentOf(path), names);
+    }
+    this.all.set(path, znode);
+  }
+
+  has(path: string): boolean {
+    return this.all.has(path);
+  }
+
+  at(path: string): ReadZnode | undefined {
+    return this.all.get(path);
+  }
+
+  lasts(path: string): boolean {
+    return (this.at(path)?.kind ?? "normal") !== "normal";
+  }
+
+  namesAt(path: string): string[] {
+    return this.#names.get(path)?.slice() ?? [];
+  }
+}
+
+/** What a visit has found at a znode: the names of the children to visit, and the bytes that it has read. */
+type Visited = readonly [names: readonly (string | null)[], bytes: number];
+
+/**
+ * Visits znodes level by level, but none that is gone or the server's own.
+ *
+ * @param closed Takes the paths that the session may not read. Without it, such a path ends the visit.
+ */
+export async function visit(
+  work: Work,
+  roots: readonly string[],
+  at: (path: string) => Promise<Visited>,
+  closed?: string[],
+  hasEnough = (): boolean => false,
+): Promise<void> {
+  const paths = [...roots];
+  let [count, bytes] = [0, 0];
+  await work.each(paths, async (path) => {
+    try {
+      const [names, size] = await at(path);
+      bytes += size;
+      for (const name of names) {
+        const child = childPath(path, name ?? "");
+        if (!isOwn(child)) paths.push(child);
+      }
+    } catch (error) {
+      if (error instanceof NoAuthError && closed !== undefined) closed.push(path);
+      else if (!(error instanceof NoNodeError)) throw error;
+    }
+    work.said = `Looked at ${counted(++count, "znode")}`;
+    if (hasEnough()) paths.length = 0;
+    else if (count > znodesMax || bytes > bytesMax) throw tooMuch();
+  });
+}
+
+interface Reading {
+  /** What is read of each znode: its stat, also its ACL, or also its data. */
+  readonly depth: "stat" | "acl" | "data";
+  /** Returns the names of the children that are wanted. Null, as without it: all of them. */
+  readonly names?: (path: string) => readonly string[] | null;
+  readonly closed?: string[];
+}
+
+/** Reads znodes one after the other: clients may change them meanwhile. Containers and TTLs look plain. */
+export async function readZnodes(
+  work: Work,
+  roots: readonly string[],
+  { depth, names, closed }: Reading,
+): Promise<ZnodeMap> {
+  const found = new ZnodeMap();
+  const isSuper = depth !== "stat" && (await work.identities()).some(({ scheme }) => scheme === "super");
+  const at = async (path: string): Promise<Visited> => {
+    const [first, access, content] = await Promise.all([
+      depth === "stat" ? work.read(OpCode.exists, path) : null,
+      depth === "stat" ? null : work.read(OpCode.getACL, path),
+      depth === "data" ? work.read(OpCode.getData, path) : null,
+    ]);
+    const stat = (content ?? access ?? first)?.stat;
+    if (stat === undefined) return [[], 0];
+    const acl = access?.acl ?? [];
+    // Written back, such an ACL would lock its owners out.
+    if (isHiddenAcl(acl) && !isSuper)
+      throw new NoAuthError(path, `${path}: the server hides a part of the ACL from this session`);
+    const wanted = stat.numChildren === 0 ? [] : (names?.(path) ?? null);
+    const listed = wanted === null ? await work.read(OpCode.getChildren2, path) : null;
+    const data = content?.data ?? null;
+    const { aversion } = access?.stat ?? stat;
+    // Clients may have created children since the first answer. The next number is above theirs.
+    found.put(path, { ...znodeOf(stat), data, acl, aversion, created: createdOf(listed?.stat ?? stat) });
+    return [wanted ?? listed?.children?.sort() ?? [], data?.length ?? 0];
+  };
+  await visit(work, roots, at, closed);
+  return found;
+}
+
+function znodeOf({ version, mzxid, ephemeralOwner }: Stat): ReadZnode {
+  return { ...emptyZnode, version, mzxid, kind: ephemeralOwner === 0n ? "void" : "normal" };
+}

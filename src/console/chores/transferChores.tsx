@@ -1,0 +1,153 @@
+import { exportLines } from "../../core/changes/exportLines.ts";
+import { LineError, type ByteCodec } from "../../core/changes/lineForm.ts";
+import { LineTree } from "../../core/changes/lineTree.ts";
+import { quotaRoot, withQuotas } from "../../core/changes/ownPaths.ts";
+import { changesTo, type Wanted } from "../../core/changes/treeChanges.ts";
+import { emptyZnode } from "../../core/changes/znodeWalk.ts";
+import { nameOf, nameText } from "../nameText.ts";
+import { counted } from "../timeWords.ts";
+import { Tick, type Chore } from "./choreDialog.tsx";
+import { changeLines, kindsNote, whichWords } from "./choreWords.ts";
+import { bytesIn, isGzip, packed, unpacked } from "./gzip.ts";
+import { bytesMax, readZnodes, tooMuch, ZnodeMap, znodesMax } from "./readZnodes.ts";
+import type { Work } from "./work.ts";
+import { stepsOf } from "./writeSteps.ts";
+
+/** Bytes and text for the lines of an export, by the means of a browser. */
+export const pageCodec: ByteCodec = {
+  utf8: (text) => new TextEncoder().encode(text),
+  toBase64(bytes) {
+    let text = "";
+    for (let at = 0; at < bytes.length; at += 8192)
+      text += Reflect.apply(String.fromCharCode, null, bytes.subarray(at, at + 8192));
+    return btoa(text);
+  },
+  fromBase64(text) {
+    try {
+      const letters = atob(text);
+      return new Uint8Array(letters.length).map((_, i) => letters.charCodeAt(i));
+    } catch {
+      return new Uint8Array(0);
+    }
+  },
+};
+
+/** A browser has begun to save a file after so long. */
+const savingMs = 60_000;
+
+/** Hands a file to the browser, which saves it. */
+export function saveFile(file: Blob, name: string): void {
+  const link = document.createElement("a");
+  link.download = name;
+  link.href = URL.createObjectURL(file);
+  link.click();
+  setTimeout(() => URL.revokeObjectURL(link.href), savingMs);
+}
+
+/** Characters that go to the file at once. */
+const partLength = 64 * 1024;
+
+/** Saves znodes with all below them as the file that `zabra export` writes. */
+export function exportChore(paths: readonly string[]): Chore {
+  return {
+    title: `Export ${whichWords(paths)}`,
+    look: "Export",
+    fields: (
+      <>
+        <p>The file has a line of JSON for each znode, with all below and their quotas. {kindsNote}</p>
+        <Tick name="gzip" words="Pack it with gzip" />
+      </>
+    ),
+    async plan(form, work) {
+      const tree = await readZnodes(work, paths.flatMap(withQuotas), { depth: "data" });
+      const gone = paths.find((path) => !tree.has(path));
+      if (gone !== undefined) throw new Error(`There is no znode ${nameText(gone)}`);
+      const leftOut: { kind: "ephemeral"; path: string }[] = [];
+      const note = (path: string): void => void leftOut.push({ kind: "ephemeral", path });
+      let count = 0;
+      function* parts(): Generator<Blob> {
+        let text = "";
+        for (const path of paths)
+          for (const line of exportLines(tree, path, note, pageCodec)) {
+            count++;
+            text += `${line}\n`;
+            if (text.length < partLength) continue;
+            yield new Blob([text]);
+            text = "";
+          }
+        yield new Blob([text]);
+      }
+      const file = new Blob(await work.gather(parts()));
+      const stem = paths.length === 1 && paths[0] !== "/" ? nameOf(paths[0]) : "znodes";
+      const name = `${stem}.jsonl${form.has("gzip") ? ".gz" : ""}`;
+      saveFile(form.has("gzip") ? await packed(file) : file, name);
+      const saved = `The browser saves ${counted(count, "znode")} as ${nameText(name)}.`;
+      return { lines: [saved], warnings: changeLines(leftOut) };
+    },
+  };
+}
+
+/** Creates and changes znodes as a file says, as `zabra import` does. */
+export function importChore(): Chore {
+  return {
+    title: "Import",
+    look: "Preview",
+    fields: (
+      <label>
+        File of an export, plain or gzip. Its lines name the paths, and other znodes stay as they are.
+        <input type="file" name="file" required />
+      </label>
+    ),
+    async plan(form, work) {
+      const wanted = await wantedBy(work, form.get("file"));
+      const names = (path: string): string[] => wanted.tree.namesAt(path);
+      const present = await readZnodes(work, ["/"], { depth: "data", names });
+      const changes = await work.gather(changesTo(wanted, present));
+      const steps = await stepsOf(work, changes);
+      const lines = changeLines(changes);
+      return {
+        lines: steps.length === 0 ? [...lines, "There is nothing to change."] : lines,
+        steps,
+        action: "Import",
+      };
+    },
+  };
+}
+
+/** Wrong lines that are shown. */
+const wrongMax = 10;
+
+/** Reads all lines of a file. Rejects with an error that names the first wrong ones. */
+async function wantedBy(work: Work, file: unknown): Promise<Wanted> {
+  if (!(file instanceof File)) throw new Error("Choose a file");
+  if (file.size > bytesMax) throw tooMuch();
+  const stored = await bytesIn(file);
+  const content = isGzip(stored) ? await unpacked(stored, bytesMax) : stored;
+  if (content === "too large") throw tooMuch();
+  if (content === "damaged") throw new Error(`${file.name} is gzip, but damaged or not complete`);
+  const tree = new ZnodeMap();
+  for (const path of ["/", "/zookeeper", quotaRoot]) tree.put(path, emptyZnode);
+  const found = new LineTree(tree, pageCodec);
+  const wrong: string[] = [];
+  const decoder = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
+  function* lines(bytes: Uint8Array): Generator<undefined> {
+    for (let at = 0, number = 1; at < bytes.length && wrong.length < wrongMax; number++) {
+      const end = bytes.indexOf(10, at) + 1 || bytes.length;
+      try {
+        const text = decoder.decode(bytes.subarray(at, end)).replace(/\n$/, "");
+        found.add(number === 1 ? text.replace(/^\ufeff/, "") : text);
+      } catch (error) {
+        if (!(error instanceof LineError || error instanceof TypeError)) throw error;
+        const why = error instanceof LineError ? error.message : "it is no UTF-8; save the file as UTF-8";
+        wrong.push(`Line ${number}: ${why}`);
+      }
+      if (number > 2 * znodesMax || tree.all.size > znodesMax) throw tooMuch();
+      at = end;
+      work.said = `Read ${counted(number, "line")}`;
+      yield;
+    }
+  }
+  await work.gather(lines(content));
+  if (wrong.length > 0) throw new Error(wrong.join("\n"));
+  return found.wanted(tree);
+}

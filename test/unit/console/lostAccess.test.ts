@@ -1,0 +1,37 @@
+import { expect } from "chai";
+import { lostAccess, type Reader } from "../../../src/console/chores/lostAccess.ts";
+import { aclEntryIn } from "../../../src/core/changes/lineForm.ts";
+
+const aclOf = (text: string) => text.split(" ").flatMap((entry) => aclEntryIn(entry) ?? []);
+const address = { scheme: "ip", id: "10.0.0.7" };
+const bob: Reader = { identities: [address, { scheme: "digest", id: "bob" }], digest: "bob:RIGHT" };
+const lost = (before: string, after: string, reader = bob): string[] =>
+  lostAccess([[aclOf(before), 2]], aclOf(after), reader);
+
+describe("who loses access by another ACL", () => {
+  it("is nobody if everybody gets the rights, or the login by auth", () => {
+    expect(lost("digest:eve:H:rw", "world:anyone:rw")).to.deep.equal([]);
+    expect(lost("digest:bob:RIGHT:rw", "auth::rw")).to.deep.equal([]);
+  });
+
+  it("names the reader first, whose address counts", () => {
+    expect(lost("world:anyone:rwa", "ip:10.0.0.0/8:r ip:10.1.0.0/16:w digest:bob:RIGHT:a")).to.deep.equal([
+      "You lose the right to write at 2 znodes.",
+      "Anyone without an entry loses the right to read, write, and change this list at 2 znodes.",
+    ]);
+  });
+
+  it("does not trust a digest that has only the reader's name", () => {
+    expect(lost("digest:bob:RIGHT:r", "digest:bob:WRONG:r")).to.deep.equal([
+      "Unless the hash is that of your password, you lose the right to read at 2 znodes.",
+      "bob loses the right to read at 2 znodes.",
+    ]);
+  });
+
+  it("is never a super user", () => {
+    const reader = { identities: [{ scheme: "super", id: "" }, address], digest: null };
+    expect(lost("ip:10.0.0.7:r", "world:anyone:", reader)).to.deep.equal([
+      "ip 10.0.0.7 loses the right to read at 2 znodes.",
+    ]);
+  });
+});
