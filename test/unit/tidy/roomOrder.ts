@@ -84,6 +84,7 @@ export const roomOrder: readonly string[] = [
   "src/console/outage",
   "src/console/sessions",
   "src/console/transactions",
+  "src/console/chores",
   "src/console/znode",
   "src/console/tree",
   "src/console/viewTable.ts",
