@@ -15,8 +15,8 @@ const retiredMax = 1000;
 const retired = new Set<number>();
 
 /**
- * The ports of a space, one for each server. A client tells no server its root, and a ping has no path, so the
- * port is what shows whose client it is.
+ * The ports of a space, one for each server. A client tells no server its root, and a ping has no path, so
+ * the port is what shows whose client it is.
  */
 export class SpacePorts {
   readonly #space: EngineSpace;

@@ -154,8 +154,8 @@ export class TestServer extends TestActs {
   }
 
   /**
-   * Makes a space: a root of its own for tests that run beside others on this server. Its acts concern its own
-   * clients and znodes alone. Rejects if there are 1000 spaces that nobody has removed.
+   * Makes a space: a root of its own for tests that run beside others on this server. Its acts concern its
+   * own clients and znodes alone. Rejects if there are 1000 spaces that nobody has removed.
    */
   async space(): Promise<TestSpace> {
     const { SpaceList } = await import("./spaceList.ts");

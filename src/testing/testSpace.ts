@@ -21,7 +21,7 @@ export class TestSpace extends TestActs {
   readonly id: string;
   /** For clients: ports of its own and its root, such as 127.0.0.1:40003/space-1. */
   readonly connectString: string;
-  /** Its root on the whole server, such as /space-1. A client that knows no chroot puts it before its paths. */
+  /** Its root on the whole server, such as /space-1. A client without chroots puts it before its paths. */
   readonly root: string;
   /** URL below which the control over HTTP has its acts. */
   readonly control: string;
@@ -59,7 +59,7 @@ export class TestSpace extends TestActs {
     throw sharedBySpaces("this call is about the servers");
   }
 
-  /** Closes its ports, ends its sessions and deletes its root. May be called again, also after the server's end. */
+  /** Closes its ports, ends its sessions and deletes its root. May be called again, or after `stop`. */
   remove(): Promise<void> {
     return this.#parts.remove();
   }

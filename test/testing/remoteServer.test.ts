@@ -86,6 +86,12 @@ describe("a test server that is reached by its control", () => {
         expect((await remote.faults())[0].on).to.deep.equal({ session: `0x${each.toString(16)}` });
         await remote.liftFault();
       }
+    const rounded = await call(
+      "POST",
+      `${server.control}/faults`,
+      `{"do":"reset","on":{"session":${id + 99n}}}`,
+    );
+    expect(rounded).to.have.property("error").that.contains("has lost digits");
     const text = `{"session":${id}}`;
     await call("PUT", `${server.control}/tree`, `{"/a":{"data":${JSON.stringify(text)},"ephemeral":${id}}}`);
     expect(await server.tree()).to.deep.equal({ "/a": { data: text, ephemeral: `0x${hex}` } });

@@ -33,7 +33,8 @@ async function answer(
   const unknown = [...searchParams.keys()].find((name) => !call.parameters.includes(name));
   if (unknown !== undefined)
     throw new ZabraError(`there is no parameter ${unknown}`, `write ${call.method} ${call.example}`);
-  const body = parse(await read(request), call.body, `${call.method} ${call.example}`);
+  const text = await withExactIds(await read(request), server);
+  const body = parse(text, call.body, `${call.method} ${call.example}`);
   try {
     return await call.run(server, { id: params, query: searchParams, body });
   } catch (error) {
@@ -62,8 +63,19 @@ async function read(request: IncomingMessage): Promise<string> {
 
 /** The id of a session as a number, alone or first in kazoo's pair. `JSON.parse` would round it. */
 const longSessionId = /("(?:session|ephemeral)"\s*:\s*(?:\[\s*)?)(-?[1-9]\d{15,18})(?=\s*[,}])/g;
-const asHexText = (_: string, before: string, digits: string): string =>
-  `${before}"${formatHex(BigInt(digits))}"`;
+
+/**
+ * Writes such ids as text. A number that no session has stays, and is refused later: its sender has most
+ * likely rounded it.
+ */
+async function withExactIds(json: string, server: TestServer): Promise<string> {
+  if (json.search(longSessionId) === -1) return json;
+  const known = new Set((await server.sessions()).map(({ id }) => id));
+  return json.replace(longSessionId, (whole, before: string, digits: string) => {
+    const id = formatHex(BigInt(digits));
+    return known.has(id) ? `${before}"${id}"` : whole;
+  });
+}
 
 function parse(text: string, expected: string | undefined, call: string): unknown {
   if (expected === undefined) {
@@ -71,7 +83,7 @@ function parse(text: string, expected: string | undefined, call: string): unknow
     throw new ZabraError(`${call} takes no body`, "leave it out");
   }
   try {
-    return JSON.parse(text.replace(longSessionId, asHexText));
+    return JSON.parse(text);
   } catch (error) {
     const found = text === "" ? "there is no body" : `the body is no JSON (${errorText(error)})`;
     throw new ZabraError(found, `write one such as ${expected}`);

@@ -228,7 +228,7 @@ const codeByStatus: Readonly<Record<number, ProblemCode | undefined>> = {
   409: "CONFLICT",
 };
 
-/** Each call has a connection of its own, so nothing stays open. Test runners mock `fetch`, so it is not used. */
+/** Each call has a connection of its own, so nothing stays open. It is no `fetch`, since tests mock that. */
 function askAt(control: string, token: string | undefined): Ask {
   const headers = token === undefined ? {} : { authorization: `Bearer ${token}` };
   return async (method, path, body) => {

@@ -8,8 +8,8 @@ import type { OpName } from "./opNames.ts";
 import { seenFrom } from "./rootedPaths.ts";
 
 /**
- * What the engine knows of a space. A connection belongs to the space whose port it has come by, and a session
- * to that of its first connection, whichever port it takes later.
+ * What the engine knows of a space. A connection belongs to the space whose port it has come by, and a
+ * session to that of its first connection, whichever port it takes later.
  */
 export interface EngineSpace {
   readonly root: string;

@@ -22,7 +22,8 @@ export async function withLoosePorts<Result>(open: () => Promise<Result>): Promi
   const hook = createHook({
     init(_id, type, _trigger, port: { unref?(): void }) {
       // Node has not finished the port yet.
-      if (type === "TCPSERVERWRAP" && within.getStore() === true) process.nextTick(() => port.unref?.());
+      if (type === "TCPSERVERWRAP" && within.getStore() === true)
+        void Promise.resolve().then(() => port.unref?.());
     },
   }).enable();
   try {
