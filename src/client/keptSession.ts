@@ -2,6 +2,7 @@ import type { ClientWorld } from "./clientWorld.ts";
 import { abortable } from "./inTurn.ts";
 import { onAbort } from "./onAbort.ts";
 import { checkOptions, shown, type OptionKinds } from "../core/optionKinds.ts";
+import { asError } from "../core/thrown.ts";
 import { callback } from "./recipeCall.ts";
 import { requestKinds, type RequestOptions } from "./requestOptions.ts";
 import { tell } from "./sessionEvents.ts";
@@ -129,8 +130,8 @@ async function use(
     } catch (error) {
       if (!session.hasEnded && !(error instanceof SessionExpiredError && session.isClosing)) throw error;
       // The end of the session is the cause of most errors now, and is told below.
-      const cause = error instanceof Error && error.name === "AbortError" ? error.cause : error;
-      if (!(cause instanceof SessionExpiredError)) tell(onError, error);
+      if (![error, asError(error).cause].some((each) => each instanceof SessionExpiredError))
+        tell(onError, error);
     }
     await zk.closed;
   };

@@ -19,6 +19,7 @@ export const barrierStories: Readonly<Record<string, Story>> = {
         await machine.rest(600);
         phase++;
         await barrier(zk, "/gate").lift();
+        await machine.rest(600);
       },
       [keeper],
     );

@@ -27,6 +27,8 @@ export class ClientMachine implements ClientWorld {
   /** No packet passes before then, and the connections stay. */
   silentUntilMs = 0;
   lostAnswers = 0;
+  #refusedUntilMs = 0;
+  #cutLinks: (() => void)[] = [];
   readonly #ensemble: VirtualEnsemble;
   readonly #random: SeededRandom;
 
@@ -62,6 +64,12 @@ export class ClientMachine implements ClientWorld {
     return new Promise((resolve) => this.after(this.#random.next() * msMax, resolve));
   }
 
+  /** Breaks all connections, and lets no new one come about for a while. */
+  cutOff(ms: number): void {
+    this.#refusedUntilMs = this.nowMs() + ms;
+    for (const cut of this.#cutLinks.splice(0)) cut();
+  }
+
   open({ port }: ServerAddress, events: LinkEvents): Link {
     const up = this.#lane(() => this.silentUntilMs);
     const down = this.#lane(() => Math.max(this.silentUntilMs, this.pausedUntilMs));
@@ -76,8 +84,16 @@ export class ClientMachine implements ClientWorld {
       if (!isCut) down(() => isOpen && events.onBytes(bytes));
     };
     up(() => {
-      wire = isOpen ? this.#accept(port, receive, () => down(close)) : null;
+      wire =
+        isOpen && !isCut && this.#refusedUntilMs <= this.nowMs()
+          ? this.#accept(port, receive, () => down(close))
+          : null;
       if (wire === null) down(close);
+    });
+    this.#cutLinks.push(() => {
+      isCut = true;
+      down(close);
+      up(() => wire?.end());
     });
     let isFirst = true;
     const pass = (frame: Buffer): void => {

@@ -146,20 +146,21 @@ async function cacheStory(
     return { state, kept: library.keepSession(() => run.connect(machine), { setup }) };
   });
   const refusals = [NoNodeError, NodeExistsError, NotEmptyError, BadVersionError];
-  await run.repeat(
-    async (zk) => {
-      for (let left = 4; left > 0; left--) {
-        const path = paths[run.random.below(paths.length)];
-        const data = `${run.random.below(1000)}`;
-        const ops = [{ create: path, data }, { create: path, data }, { set: path, data }, { delete: path }];
-        await library.writeOnce(zk, [ops[run.random.below(ops.length)]]).catch((error: unknown) => {
-          if (!refusals.some((each) => error instanceof each)) throw error;
-        });
-      }
-    },
-    run.machines.slice(0, 1),
-  );
+  const change = async (zk: ZooKeeper, count: number): Promise<void> => {
+    for (let left = count; left > 0; left--) {
+      const path = paths[run.random.below(paths.length)];
+      const data = `${run.random.below(1000)}`;
+      const ops = [{ create: path, data }, { create: path, data }, { set: path, data }, { delete: path }];
+      await library.writeOnce(zk, [ops[run.random.below(ops.length)]]).catch((error: unknown) => {
+        if (!refusals.some((each) => error instanceof each)) throw error;
+      });
+    }
+  };
+  await run.repeat((zk) => change(zk, 4), run.machines.slice(0, 1));
   const zk = await afterFaults(run);
+  // No later event mends what this cache misses.
+  run.machines[1].cutOff(300);
+  await change(zk, 20);
   const lines: string[] = [];
   for (const path of paths.filter((each) => (kind === "cacheTree" ? /^\/t(\/|$)/ : /^\/t\/.$/).test(each)))
     if ((await zk.exists(path)) !== null) lines.push(`${path}=${textOf((await zk.get(path)).data)}`);

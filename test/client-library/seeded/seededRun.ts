@@ -136,10 +136,11 @@ export class SeededRun {
     const machine = this.machines[this.random.below(this.machines.length)];
     const ms = this.random.below(2.5 * sessionTimeoutMs);
     const untilMs = machine.nowMs() + ms;
-    const kind = this.random.below(6);
+    const kind = this.random.below(8);
     if (kind < 2) machine.pausedUntilMs = untilMs;
     else if (kind < 4) machine.silentUntilMs = untilMs;
-    else if (kind === 4) this.#ensemble.isolateOne(ms);
+    else if (kind < 6) this.#ensemble.isolateOne(ms);
+    else if (kind === 6) machine.cutOff(ms / 4);
     else this.#ensemble.killOne(ms / 4);
   }
 }
