@@ -155,6 +155,7 @@ export type { Log, LogLevel, OwnLog };
 export * from "./client/clientNames.ts";
 export * from "./client/node/lateClient.ts";
 export type {
+  CutOptions,
   FaultHit,
   FaultOrder,
   SessionId,
@@ -164,6 +165,7 @@ export type {
   TestServer,
   TestServerMember,
   TestServerOptions,
+  TestSpace,
   TreeEntry,
   TreeForm,
 } from "./testing/startTestServer.ts";
