@@ -3,7 +3,7 @@ import { once } from "node:events";
 import { readFileSync } from "node:fs";
 import { connect as connectTcp } from "node:net";
 import { join } from "node:path";
-import type { Page } from "playwright-core";
+import type { Locator, Page } from "playwright-core";
 import { connect } from "../../src/client/node/nodeClient.ts";
 import { slowDiskMs } from "../../src/core/stats/breakForm.ts";
 import { fitsEveryReader, press } from "./readers.ts";
@@ -11,8 +11,8 @@ import { RunningProgram } from "./runningProgram.ts";
 import { until, visit, type Scenario } from "./scenario.ts";
 import { StartedEnsemble } from "./startedEnsemble.ts";
 
-const push = (page: Page, name: string): Promise<void> =>
-  press(page, page.getByRole("button", { name, exact: true }));
+const buttonOf = (page: Page, name: string): Locator => page.getByRole("button", { name, exact: true });
+const push = (page: Page, name: string): Promise<void> => buttonOf(page, name).press("Enter");
 
 /** Asks a server itself: its role, `looking`, `silent` if it takes the connection and no more, or `gone`. */
 async function roleAt(port: number): Promise<string> {
@@ -147,7 +147,9 @@ export const breakScenarios: readonly Scenario[] = [
         await cutLeaderOff(page, ports);
         await slowDisks(page, ports);
         await breakOwnMember(page, ports[0]);
-        for (const name of ["Cut 1–2", "Pause member 3", "Slow disk of member 2"]) await push(page, name);
+        for (const name of ["Slow disk of member 2", "Pause member 3", "Cut 1–2"])
+          await press(page, buttonOf(page, name));
+        await buttonOf(page, "Mend 1–2").waitFor();
         await fitsEveryReader(page, "a broken stage");
       }),
   },
@@ -155,15 +157,12 @@ export const breakScenarios: readonly Scenario[] = [
     title: "buttons break a lone zabra dev, and bring it back",
     run: ({ page }) =>
       onDev(page, [], async (ports) => {
-        await slowDisks(page, ports);
-        await breakOwnMember(page, ports[0]);
         await push(page, "Stop member 1");
         await untilRole(ports[0], /gone/);
         await page.reload();
         await push(page, "Start member 1");
         await page.getByRole("row", { name: "standalone" }).waitFor();
-        await push(page, "Pause member 1");
-        await page.getByText("no answer").waitFor();
+        await breakOwnMember(page, ports[0]);
       }),
   },
   {

@@ -4,6 +4,7 @@ import { mkdtemp, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import process from "node:process";
+import { setTimeout as sleep } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
 import type { Page } from "playwright-core";
 import { startTestServer } from "../../src/testing/startTestServer.ts";
@@ -84,8 +85,10 @@ async function showApache(page: Page, folder: string, address: string): Promise<
   const tls = ["--ca", fixture("ca.pem"), ...own];
   const jaas = `-Djava.security.auth.login.config=${join(folder, "jaas")}`;
   // Java takes its time, and the first start fetches the jars.
-  for (let tries = 0; /nothing listens|no answer/.test(await refusalOf(address, ...tls, jaas)); tries++)
-    ok(tries < 600, "Apache's server does not start");
+  for (let tries = 0; /nothing listens|no answer/.test(await refusalOf(address, ...tls, jaas)); tries++) {
+    ok(tries < 120, "Apache's server does not start");
+    await sleep(1000);
+  }
   match(await refusalOf(address, jaas), /^zabra console: .*--tls.*\n$/);
   match(await refusalOf(address, ...own, jaas), /^zabra console: .*name its authority with --ca\n$/);
   match(await refusalOf(address, ...tls), /^zabra console: .*want a login.*\n$/);

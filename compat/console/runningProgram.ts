@@ -4,11 +4,10 @@ import process from "node:process";
 import { createInterface } from "node:readline";
 import { fileURLToPath } from "node:url";
 
-/** ZABRA_PROGRAM names the single file in place of the built program. */
-const zabra = process.env["ZABRA_PROGRAM"]?.split(" ") ?? [
-  process.execPath,
-  fileURLToPath(new URL("../../dist/bin/zabra.js", import.meta.url)),
-];
+const program = fileURLToPath(new URL("../../dist/bin/zabra.js", import.meta.url));
+/** SINGLE_FILE names the single file in place of the built program. */
+const singleFile = process.env["SINGLE_FILE"];
+const zabra = singleFile === undefined ? [process.execPath, program] : [singleFile];
 
 /** A program in a process of its own, and what it prints. */
 export class RunningProgram {

@@ -94,14 +94,13 @@ export class ShownEnsemble implements RelayTarget {
       return null;
     } catch (thrown) {
       const error = explainConnection(thrown, this.#options.tls !== undefined);
-      if (error instanceof NoServerError && !error.lasts) {
-        const { servers } = await this.survey.look();
-        return { why: error.message, answers: servers.some(({ role }) => role !== "gone") };
-      }
-      const why = this.#refusalOf(error);
-      throw new ZabraError(error instanceof NoServerError ? why : `${this.name}: ${why}`, "", {
-        code: "FAILED",
-      });
+      const why = `${this.name}: ${this.#refusalOf(error)}`;
+      if (!(error instanceof NoServerError) || error.lasts) throw new ZabraError(why, "", { code: "FAILED" });
+      const { servers, leaderlessAt } = await this.survey.look();
+      const answering = servers.filter(({ role }) => role !== "gone").length;
+      if (answering === 0 || leaderlessAt === undefined) return { why, answers: answering > 0 };
+      const count = `servers that answer: ${answering} of ${servers.length}`;
+      return { why: `${this.name}: there is no session without a leader; ${count}`, answers: true };
     }
   }
 
@@ -117,10 +116,7 @@ export class ShownEnsemble implements RelayTarget {
   async #visit(use?: (zk: ZooKeeper) => Promise<void>): Promise<void> {
     const zk = await connect(this.name, { ...this.#options, sessionTimeoutMs: lookMs, oneRound: true });
     // A read would wait for as long as an outage lasts.
-    const lost = new ConnectionLossError(
-      "",
-      `no server of ${this.name} lets the client in: the session was lost`,
-    );
+    const lost = new ConnectionLossError("", "no server lets the client in: the session was lost");
     const late = setTimeout(() => sessionOf(zk).abandon(lost), lookMs);
     try {
       this.#readMs = steadyMs();
