@@ -118,7 +118,7 @@ export const historyScenarios: readonly Scenario[] = [
       await page.keyboard.press("Enter");
       await log.getByText("The log of this member has no earlier transaction.").waitFor();
       await press(page, linkOf(page, "Charts then"));
-      await page.getByText("The server has no figures of this moment.").waitFor();
+      await page.getByText("The server: no figures of this moment are known.").waitFor();
       await page.getByText(/^The server started at .* A start loses/).waitFor();
       await typeInto(page, page.getByRole("textbox", { name: "Moment" }), " ");
       await page.keyboard.press("Enter");

@@ -41,7 +41,7 @@ export function isZxid(text = ""): boolean {
 }
 
 /** Happenings that the page keeps. */
-const happeningsMax = 1000;
+export const happeningsMax = 1000;
 /**
  * Adds what was told to what is known, oldest first. A transaction that is told again keeps its place. A
  * feed that opens again repeats the last votes and roles, which count once.

@@ -18,13 +18,13 @@ export function slotOf({ start, stepMs }: ChartAxis, at: number): number {
 }
 
 /**
- * Places the figures of a member in the slots of an axis. A slot of which nothing is known is null, so that no
- * line leads across. A member's clock may differ or be set back: then it counts when the page has heard them.
+ * Places the figures of a member in the slots of an axis. A slot of which nothing is known is null, so that
+ * no line leads across. If a member's clock differs or is set back, it counts when the page has heard them.
  *
  * @param clockMs What the clock of the axis is ahead of the page's monotonic one.
  */
 export function chartRows(figures: readonly Figure[], axis: ChartAxis, clockMs: number): (Figure | null)[] {
-  const rows = new Array<Figure | null>(axis.slots).fill(null);
+  const rows = Array.from({ length: axis.slots }, (): Figure | null => null);
   let before = -Infinity;
   for (const figure of figures) {
     const heard = figure.heardMs + clockMs;

@@ -38,35 +38,11 @@ export function ChartsView(): JSX.Element | null {
   const end = Math.min(now, (moment ?? now) + (stepMs * slots) / 2);
   const axis = { start: (Math.ceil(end / stepMs) - slots + 1) * stepMs, stepMs, slots };
   const members = asked.map((member) => charted(member, axis, moment));
-  const show = (...parts: string[]): void => go("charts", parts);
   const common = { axis, moment, onChoose: (at: number) => show(who, span, new Date(at).toISOString()) };
   return (
     <div class="page charts">
       <div class="charts-head">
-        <div class="tools">
-          {feeds.value.length > 1 && (
-            <select
-              aria-label="Members"
-              value={chosen.length > 0 ? who : "all"}
-              onChange={({ currentTarget }) => show(currentTarget.value, span, ...when)}
-            >
-              <option value="all">all members</option>
-              {feeds.value.map(({ id }) => (
-                <option key={id} value={id}>{`member ${id}`}</option>
-              ))}
-            </select>
-          )}
-          <select
-            aria-label="Time"
-            value={span === "1h" ? span : "5m"}
-            onChange={({ currentTarget }) => show(who, currentTarget.value, ...when)}
-          >
-            <option value="5m">5 minutes</option>
-            <option value="1h">1 hour</option>
-          </select>
-          <MomentField at={moment} onChoose={(parts) => show(who, span, ...parts)} />
-          {moment !== null && <a href={hrefOf("transactions", when)}>Transactions until then</a>}
-        </div>
+        <Choices who={chosen.length > 0 ? who : "all"} span={span} moment={moment} />
         <Unasked members={asked} />
         <Restarts after={axis.start} members={asked} />
         {moment !== null && now - moment > 3_600_000 && (
@@ -89,6 +65,46 @@ export function ChartsView(): JSX.Element | null {
           {...common}
         />
       ))}
+    </div>
+  );
+}
+
+function show(...parts: string[]): void {
+  go("charts", parts);
+}
+
+interface ChoicesForm {
+  readonly who: string;
+  readonly span: string;
+  readonly moment: number | null;
+}
+
+function Choices({ who, span, moment }: ChoicesForm): JSX.Element {
+  const when = route.value.parts.slice(2);
+  return (
+    <div class="tools">
+      {feeds.value.length > 1 && (
+        <select
+          aria-label="Members"
+          value={who}
+          onChange={({ currentTarget }) => show(currentTarget.value, span, ...when)}
+        >
+          <option value="all">all members</option>
+          {feeds.value.map(({ id }) => (
+            <option key={id} value={id}>{`member ${id}`}</option>
+          ))}
+        </select>
+      )}
+      <select
+        aria-label="Time"
+        value={span === "1h" ? span : "5m"}
+        onChange={({ currentTarget }) => show(who, currentTarget.value, ...when)}
+      >
+        <option value="5m">5 minutes</option>
+        <option value="1h">1 hour</option>
+      </select>
+      <MomentField at={moment} onChoose={(parts) => show(who, span, ...parts)} />
+      {moment !== null && <a href={hrefOf("transactions", when)}>Transactions until then</a>}
     </div>
   );
 }
@@ -149,7 +165,8 @@ function Facts({
   const shown = member.figure ?? (moment === null ? member.feed.figures.value.at(-1) : undefined);
   const isAlone = feeds.value.length === 1;
   const name = isAlone ? "The server" : `Member ${member.id}`;
-  if (shown === undefined) return moment === null ? null : <p>{name} has no figures of this moment.</p>;
+  if (shown === undefined)
+    return moment === null ? null : <p>{name}: no figures of this moment are known.</p>;
   const facts: readonly (readonly [string, string])[] = [
     ...(isAlone ? [] : [["Member", String(member.id)] as const]),
     ["Connections", numberText(shown.connections)],

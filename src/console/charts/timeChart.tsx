@@ -61,8 +61,7 @@ export function TimeChart({ title, lines, text, axis, moment, onChoose }: TimeCh
   useEffect(() => {
     const times = Array.from({ length: axis.slots }, (_, slot) => timeOf(slot) / 1000);
     chart.current?.setData([times, ...lines.map(({ values }) => values)]);
-    const share = ((moment ?? -Infinity) - axis.start) / (timeOf(axis.slots - 1) - axis.start);
-    chart.current?.over.style.setProperty("--moment", share >= 0 && share <= 1 ? `${100 * share}%` : null);
+    chart.current?.over.style.setProperty("--moment", placeOf(moment, axis));
   }, [lines, scale.value]);
   const slot = pointed.value;
   return (
@@ -89,6 +88,12 @@ export function TimeChart({ title, lines, text, axis, moment, onChoose }: TimeCh
       />
     </figure>
   );
+}
+
+/** Returns where a moment lies on an axis, as CSS has it. Null outside of it. */
+function placeOf(moment: number | null, { start, stepMs, slots }: ChartAxis): string | null {
+  const share = ((moment ?? -Infinity) - start) / ((slots - 1) * stepMs);
+  return share >= 0 && share <= 1 ? `${100 * share}%` : null;
 }
 
 function valueText(value: number | null, text: (value: number) => string): string {

@@ -19,7 +19,7 @@ export function SessionPanel({ id }: { readonly id: string }): JSX.Element {
   const best =
     fresh.find(({ answer }) => answer?.session.state === "connected") ??
     fresh.find(({ answer }) => answer?.session.address !== undefined) ??
-    (own?.error === null ? own : (fresh[0] ?? own));
+    (own?.error === null ? own : (fresh.at(0) ?? own));
   const { answer = null, at = 0, error = null } = best ?? {};
   const moments = all.flatMap(({ id: member, answer: told }) =>
     (told?.timeline ?? []).map((moment) => ({ ...moment, ...(all.length > 1 ? { member } : {}) })),

@@ -2,7 +2,7 @@ import { useSignal } from "@preact/signals";
 import type { JSX } from "preact";
 import { useEffect, useMemo } from "preact/hooks";
 import { clockTime, numberText, counted } from "../timeWords.ts";
-import { feeds } from "../leaderFeed.ts";
+import { feeds, type FedMember } from "../leaderFeed.ts";
 import { Unasked } from "../memberNotes.tsx";
 import { ownFeed } from "../pageFeed.ts";
 import { route } from "../pageRoute.ts";
@@ -15,25 +15,7 @@ export function SessionsView(): JSX.Element {
   const filter = useSignal("");
   const order = useSignal({ column: sessionColumns[0], isDescending: false });
   const text = filter.value.trim();
-  const readers = useMemo(
-    () =>
-      feeds.value.map(({ id, feed }) => {
-        const reader = new SessionReader((question) =>
-          feed.ask("sessions", { ...question, isHere: feed !== ownFeed }),
-        );
-        return { id, feed, reader };
-      }),
-    [feeds.value],
-  );
-  useEffect(() => () => readers.forEach(({ reader }) => reader.close()), [readers]);
-  const heard = readers.filter(({ feed }) => feed.meetings.value > 0);
-  useEffect(() => heard.forEach(({ reader }) => reader.read(text)), [readers, text, heard.length]);
-  const members = readers.map(({ id, feed, reader }) => ({
-    id,
-    feed,
-    list: reader.list.value,
-    error: reader.error.value,
-  }));
+  const members = useLists(text);
   const own = members.find(({ feed }) => feed === ownFeed);
   const lists = members.map(({ feed, list, error }) => (feed === ownFeed || error === null ? list : null));
   const list = useMemo(() => {
@@ -73,6 +55,32 @@ export function SessionsView(): JSX.Element {
       {chosen !== undefined && <SessionPanel key={chosen} id={chosen} />}
     </div>
   );
+}
+
+/** What a member has said of its sessions, and why there is nothing newer. */
+type Listed = FedMember & { readonly list: SessionList | null; readonly error: string | null };
+
+/** Reads all sessions at the page's own member, and at each other one those that are connected to it. */
+function useLists(text: string): readonly Listed[] {
+  const readers = useMemo(
+    () =>
+      feeds.value.map(({ id, feed }) => {
+        const reader = new SessionReader((question) =>
+          feed.ask("sessions", { ...question, isHere: feed !== ownFeed }),
+        );
+        return { id, feed, reader };
+      }),
+    [feeds.value],
+  );
+  useEffect(() => () => readers.forEach(({ reader }) => reader.close()), [readers]);
+  const heard = readers.filter(({ feed }) => feed.meetings.value > 0);
+  useEffect(() => heard.forEach(({ reader }) => reader.read(text)), [readers, text, heard.length]);
+  return readers.map(({ id, feed, reader }) => ({
+    id,
+    feed,
+    list: reader.list.value,
+    error: reader.error.value,
+  }));
 }
 
 function noteOf(list: SessionList | null, error: string | null): string {

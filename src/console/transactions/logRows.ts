@@ -1,15 +1,14 @@
-import type { TxnEvent } from "../../core/stats/feedForm.ts";
+import type { AskTransactions, TxnEvent } from "../../core/stats/feedForm.ts";
 import { isZxid, type Happening } from "../happenings.ts";
-import type { Question } from "../memberFeed.ts";
 import { momentOf } from "../timeWords.ts";
 
 /** Transactions that the view asks for at a time. */
 export const pageSize = 100;
 
 /** Returns what an address asks for: `0x1a`, `after/0x1a` or a moment. Null for the present. */
-export function placeOf([first = "", second]: readonly string[]): Omit<
-  Question<"transactions">,
-  "count"
+export function placeOf([first = "", second]: readonly string[]): Pick<
+  AskTransactions,
+  "until" | "after" | "at"
 > | null {
   if (isZxid(first)) return { until: first };
   if (first === "after" && isZxid(second)) return { after: second };

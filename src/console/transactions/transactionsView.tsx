@@ -4,7 +4,7 @@ import { useEffect, useMemo } from "preact/hooks";
 import { formatHex } from "../../../protocol/longs.ts";
 import type { TransactionsAnswer } from "../../core/stats/feedForm.ts";
 import { numberText } from "../timeWords.ts";
-import type { Happening } from "../happenings.ts";
+import { happeningsMax, type Happening } from "../happenings.ts";
 import { feeds } from "../leaderFeed.ts";
 import { Restarts, Unasked } from "../memberNotes.tsx";
 import { MomentField } from "../momentField.tsx";
@@ -43,10 +43,6 @@ export function TransactionsView(): JSX.Element {
   const all = held.value ?? rowsOf(earlier, place, kind.value === "votes");
   const rows = all.filter((event) => matches(event, kind.value, text.value.trim())).slice(-rowsMax);
   const hidden = all.reduce((sum, event) => sum + (event.kind === "counted" ? event.txns : 0), 0);
-  const rate = feeds.value.reduce(
-    (sum, each) => sum + (each.feed.figures.value.at(-1)?.writesPerSecond ?? 0),
-    0,
-  );
   return (
     <div class="transactions">
       <div class="tools">
@@ -68,7 +64,7 @@ export function TransactionsView(): JSX.Element {
         class="transactions-log"
         role="log"
         aria-label="Transactions"
-        aria-live={rate > readableWritesPerSecond || place !== null ? "off" : "polite"}
+        aria-live={isBusy() || place !== null ? "off" : "polite"}
         tabIndex={0}
       >
         <div>
@@ -86,6 +82,11 @@ export function TransactionsView(): JSX.Element {
       </div>
     </div>
   );
+}
+
+function isBusy(): boolean {
+  const rates = feeds.value.map(({ feed }) => feed.figures.value.at(-1)?.writesPerSecond ?? 0);
+  return rates.reduce((sum, rate) => sum + rate, 0) > readableWritesPerSecond;
 }
 
 /** Joins earlier transactions with the roles of all members, the own member's votes, and what happens now. */
@@ -113,7 +114,9 @@ function rowsOf(earlier: readonly Happening[], place: Place, withAllVotes: boole
   const first = earlier.findIndex(
     (event) => event.kind === "txn" && heard.length > 0 && BigInt(event.zxid) >= BigInt(heard[0]),
   );
-  const before = earlier.filter((event, i) => first === -1 || i < first || isMissed(event));
+  // Once the page forgets what it has heard, older ones would stand above a hole.
+  const end = happenings.value.length >= happeningsMax ? 0 : first === -1 ? earlier.length : first;
+  const before = earlier.filter((event, i) => i < end || isMissed(event));
   return woven(ballots, woven(before, now));
 }
 
@@ -181,7 +184,7 @@ function FilterFields({ text, kind }: FilterFieldsForm): JSX.Element {
 const kindNames = Object.keys(happeningKinds).filter((name): name is HappeningKind => name in happeningKinds);
 
 function emptyText(total: number, place: Place): string {
-  if (total > 0) return "Nothing matches the filter.";
+  if (total > 0) return "None of these matches the filter. Earlier ones may.";
   if (place === null)
     return "Nothing has been written yet. Change a znode, and its transaction appears here.";
   return `The log of this member has no ${place.after === undefined ? "earlier" : "later"} transaction.`;

@@ -261,7 +261,7 @@ export class FeedPage {
     };
   }
 
-  /** The log does not tell who could read a znode then. So the page learns what it could find by itself now. */
+  /** The log does not tell who could read a znode then. So the page learns what it can find now. */
   #shownOfLog({ parts, ...txn }: LoggedTxn): TxnEvent {
     const { tree } = this.#host.recorder.znodes ?? {};
     const known = parts.map(({ type, path }) => {

@@ -76,7 +76,7 @@ export class FeedRecorder implements TurnTap {
     void life.closed.then(() => this.#rest());
   }
 
-  /** What decides who may know a path. Without a leader it is what the server has served last, if anything. */
+  /** What decides who may know a path. Without a leader it is what the server has served last. */
   get znodes(): { readonly tree: Tree; readonly access: AccessControl } | null {
     const { core } = this.#source.machines;
     if (core !== null) return { tree: core.tree, access: core.options.access };

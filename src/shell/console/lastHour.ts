@@ -22,7 +22,7 @@ type Timed = FiguresEvent & { readonly endMs: number };
 
 /**
  * What a server remembers for consoles that are opened later. It takes at most 4 MB: the bounds above, and
- * 0.6 MB for figures, votes and roles.
+ * less than 1 MB for figures, votes and roles.
  */
 export class LastHour {
   readonly #seconds: Timed[] = [];
@@ -103,7 +103,7 @@ class TxnShelf {
   }
 }
 
-/** Returns the most memory that a transaction can hold. Its ACLs count, because their znodes may be deleted. */
+/** Returns the most memory that a transaction can hold. Its ACLs count, since their znodes may go. */
 function bytesOf({ steps, parts }: WatchedTxn): number {
   let bytes = 500 + 80 * steps.length;
   for (const { path, acls } of parts) {

@@ -32,7 +32,7 @@ export interface RecordPart {
   readonly path: string | null;
 }
 
-/** Goes through a log that may be growing, from head to head. It reads no large data, so it checks no sums. */
+/** Goes through a log that may be growing, from head to head. It skips large data, so it checks no sums. */
 export class LogWalk {
   readonly #file: FileHandle;
   readonly #name: string;
