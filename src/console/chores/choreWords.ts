@@ -51,6 +51,7 @@ export function causeWords(error: unknown): string {
   const { code, path } = error;
   const deed = byOthers[code];
   if (deed !== undefined) return `Somebody has ${deed} ${nameText(path)} meanwhile.`;
+  if (code === ErrorCode.NOTREADONLY) return "The server takes no changes from this page now.";
   if (code === ErrorCode.CONNECTIONLOSS) return `The connection is lost (${text}).`;
   if (code === ErrorCode.INVALIDACL)
     return `The server refuses the ACL for ${nameText(path)}: it knows no such scheme or id, or auth has no login.`;

@@ -133,7 +133,9 @@ async function planOf(
     steps,
     action: `${verb} ${counted(count, "znode")}`,
     advice:
-      "If nothing is deleted, delete the copy and begin again. Otherwise the copy is whole: " +
-      "take over what has changed at the old path, then delete what is left there.",
+      verb === "Copy"
+        ? "The copy is not whole. Delete it, and copy again."
+        : "If nothing is deleted, delete the copy and begin again. Otherwise the copy is whole: " +
+          "take over what has changed at the old path, then delete what is left there.",
   };
 }

@@ -1,6 +1,6 @@
 import { useSignal } from "@preact/signals";
 import type { JSX } from "preact";
-import { useLayoutEffect, useMemo, useRef } from "preact/hooks";
+import { useEffect, useLayoutEffect, useMemo, useRef } from "preact/hooks";
 import type { Stat } from "../../../protocol/records/client.ts";
 import { unpackedBytesMax } from "../chores/gzip.ts";
 import { saveFile } from "../chores/transferChores.tsx";
@@ -8,7 +8,15 @@ import { nameOf } from "../nameText.ts";
 import { place } from "../pagePlace.ts";
 import { sizeWords } from "../timeWords.ts";
 import { DataEditor, drafts, keepDraft } from "./dataEditor.tsx";
-import { editableData, editRefusal, formsOf, hexBytesMax, shownData, type DataForm } from "./dataForms.ts";
+import {
+  editableData,
+  editRefusal,
+  formsOf,
+  hexBytesMax,
+  shownData,
+  type DataForm,
+  type ShownData,
+} from "./dataForms.ts";
 import { DataText } from "./dataText.tsx";
 import { ImageView } from "./imageView.tsx";
 import type { Gzip } from "./shownZnode.ts";
@@ -104,6 +112,25 @@ export function DataBox({ path, data, stat, gzip }: DataBoxProps): JSX.Element {
   );
 }
 
+/** The text of more data is made in a task of its own, and drawn in another one. */
+const atOnceBytesMax = 200_000;
+
+/** Returns the text of data. Of large data it is the former text, or null, for a moment. */
+function useShown(data: Uint8Array, form: DataForm): ShownData | null {
+  const isLate = form !== "image" && data.length > atOnceBytesMax;
+  const late = useSignal<ShownData | null>(null);
+  const now = useMemo(() => (isLate || form === "image" ? null : shownData(data, form)), [data, form]);
+  useEffect(() => {
+    if (!isLate) return void (late.value = null);
+    let timer = setTimeout(() => {
+      const made = shownData(data, form);
+      timer = setTimeout(() => (late.value = made));
+    });
+    return () => clearTimeout(timer);
+  }, [data, form]);
+  return isLate ? late.value : now;
+}
+
 /** The data, and what a reader might else take for them. */
 function DataView({
   data,
@@ -115,10 +142,14 @@ function DataView({
   /** Why nobody can change them here, or null. */
   readonly refusal: string | null;
 }): JSX.Element {
-  const shown = useMemo(() => (form === "image" ? null : shownData(data, form)), [data, form]);
+  const shown = useShown(data, form);
   return (
     <>
-      {shown === null ? <ImageView data={data} /> : <DataText text={shown.text} form={form} />}
+      {form === "image" ? (
+        <ImageView data={data} />
+      ) : (
+        shown !== null && <DataText text={shown.text} form={form} />
+      )}
       {form === "hex" && data.length > hexBytesMax && (
         <p class="data-note">These are the first {sizeWords(hexBytesMax)}.</p>
       )}

@@ -57,7 +57,9 @@ export function writeJson(text: string, layout: JsonLayout): string {
   let depth = 0;
   let out = "";
   let before = "";
-  const line = (): string => (hasLines && depth <= indentMax ? `\n${"  ".repeat(depth)}` : "");
+  const indents: string[] = [];
+  const line = (): string =>
+    hasLines && depth <= indentMax ? (indents[depth] ??= `\n${"  ".repeat(depth)}`) : "";
   for (let at = skipSpace(text, 0); at < text.length;) {
     const end = endOfPiece(text, at);
     const piece = text.slice(at, end);
@@ -86,15 +88,17 @@ export function lineLayoutOf(text: string): "dense" | "spaced" | null {
 
 function skipSpace(text: string, start: number): number {
   let at = start;
-  while (at < text.length && " \n\r\t".includes(text[at])) at += 1;
+  while (text.charCodeAt(at) <= 0x20) at += 1;
   return at;
 }
 
 /** Returns where the piece ends that begins at a place. */
 function endOfPiece(text: string, start: number): number {
-  if ("{}[],:".includes(text[start])) return start + 1;
+  const first = text[start];
+  if (first === "," || first === ":" || first === "{" || first === "}" || first === "[" || first === "]")
+    return start + 1;
   let at = start + 1;
-  if (text[start] === '"') {
+  if (first === '"') {
     for (; at < text.length && text[at] !== '"'; at++) if (text[at] === "\\") at += 1;
     return at + 1;
   }

@@ -1,10 +1,26 @@
 import type { JSX } from "preact";
 import { useMemo } from "preact/hooks";
-import { partsOf } from "./textParts.ts";
+import { partsOf, shortParts } from "./textParts.ts";
 
 /** Lines that are laid out together. With more parts than some hundreds, the parts themselves take long. */
 const partLinesMin = 100;
 const partCount = 500;
+
+/** Characters that a line on the screen has, more or less. */
+const lineLength = 100;
+
+/** Guesses how many lines a part takes on the screen. */
+function linesIn(part: string): number {
+  return Math.max(part.split("\n").length, Math.ceil(part.length / lineLength));
+}
+
+/** The browser would copy an end of a line between two parts of a long one. */
+function copyAsItIs(event: ClipboardEvent): void {
+  const selection = getSelection();
+  if (selection?.rangeCount !== 1) return;
+  event.clipboardData?.setData("text/plain", selection.getRangeAt(0).toString());
+  event.preventDefault();
+}
 
 interface LongTextProps {
   readonly text: string;
@@ -18,10 +34,16 @@ interface LongTextProps {
  * The field holds the same text, for those who look for it.
  */
 export function LongText({ text, label, shape }: LongTextProps): JSX.Element {
-  const [parts, partLines] = useMemo(() => {
+  const parts = useMemo(() => {
     const small = partsOf(text, partLinesMin);
     const lines = partLinesMin * Math.ceil(small.length / partCount);
-    return [lines === partLinesMin ? small : partsOf(text, lines), lines];
+    const whole = lines === partLinesMin ? small : partsOf(text, lines);
+    return whole.flatMap((part, i) =>
+      shortParts(part).map((piece) => ({
+        piece,
+        lines: piece === part && i < whole.length - 1 ? lines : linesIn(piece),
+      })),
+    );
   }, [text]);
   const onKeyDown = (event: KeyboardEvent): void => {
     if (event.key !== "a" || !(event.ctrlKey || event.metaKey)) return;
@@ -36,10 +58,11 @@ export function LongText({ text, label, shape }: LongTextProps): JSX.Element {
         aria-label={`${label}, line by line`}
         tabIndex={0}
         onKeyDown={onKeyDown}
+        onCopy={copyAsItIs}
       >
-        {parts.map((part, i) => (
-          <pre key={i} style={{ "--lines": i < parts.length - 1 ? partLines : part.split("\n").length }}>
-            {part}
+        {parts.map(({ piece, lines }, i) => (
+          <pre key={i} style={{ "--lines": lines }}>
+            {piece}
           </pre>
         ))}
       </div>

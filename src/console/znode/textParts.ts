@@ -21,3 +21,19 @@ export function partsOf(text: string, count: number): string[] {
   }
   return [...parts, text.slice(start)];
 }
+
+/** Cuts a part that has more characters than a browser lays out in a moment, but no character in halves. */
+export function shortParts(part: string): string[] {
+  const parts: string[] = [];
+  for (let at = 0; at < part.length;) {
+    let end = at + charactersMax;
+    if (end < part.length) {
+      const afterLine = part.slice(at, end).lastIndexOf("\n") + 1;
+      if (afterLine > 0) end = at + afterLine;
+      else if (/[\udc00-\udfff]/.test(part[end])) end++;
+    }
+    parts.push(part.slice(at, end));
+    at = end;
+  }
+  return parts;
+}
