@@ -35,12 +35,13 @@ describe("a server that was started for real", () => {
     ]);
   });
 
-  it("gets no seams, which only the test server passes", () => {
+  it("gets no seams, which only the test server and the members of zabra ensemble have", () => {
     const passing = readdirSync(join(root, "src"), { recursive: true, encoding: "utf8" })
       .map((name) => join("src", name).replaceAll("\\", "/"))
       .filter((file) => file.endsWith(".ts") && !file.startsWith("src/testing/"))
       .filter((file) => /\bseams\b/.test(readFileSync(join(root, file), "utf8")));
     expect(passing.toSorted()).to.deep.equal([
+      "src/shell/breaking/stagedServer.ts",
       "src/shell/server/server.ts",
       "src/shell/server/servingRole.ts",
     ]);

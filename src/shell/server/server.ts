@@ -45,7 +45,7 @@ export interface RunHooks {
   readonly ownsProcess?: boolean;
   /** Called at each look at the memory: twice a second or more often, unless the server is idle. */
   readonly atWork?: ((core: ZooKeeperServer) => void) | undefined;
-  /** Only a test server (src/testing) has them. */
+  /** Only a test server and a member of `zabra ensemble` have them. */
   readonly seams?: TestSeams;
   /** Only `zabra observe` has one. */
   readonly guest?: Guest;
