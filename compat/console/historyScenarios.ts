@@ -169,6 +169,24 @@ export const historyScenarios: readonly Scenario[] = [
     },
   },
   {
+    title: "history: the page of a member that is cut off does not take that for an outage of all",
+    async run({ page }) {
+      const ensemble = await StartedEnsemble.start();
+      try {
+        const [near, far] = ensemble.followers;
+        await page.goto(`${near.url}#/ensemble`);
+        for (const { id } of [far, ensemble.leader]) {
+          const line = [id, near.id].toSorted((a, b) => a - b).join("–");
+          await page.getByRole("button", { name: `Cut ${line}` }).press("Enter");
+        }
+        await page.getByText(`It does not reach member ${ensemble.leader.id}, which leads.`).waitFor();
+        equal(await page.getByText("nobody can write").and(page.getByRole("status")).count(), 0);
+      } finally {
+        await ensemble.remove();
+      }
+    },
+  },
+  {
     title: "history: 2,000 writes a second leave transactions, stage and charts quick",
     async run(stage) {
       const { page, zk } = stage;

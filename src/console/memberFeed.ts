@@ -21,7 +21,7 @@ import { clockTime } from "./timeWords.ts";
 const figuresMax = 3700;
 const retryMs = 1000;
 /** The server tells something each second. After this time, what it told last is the past. */
-export const silentMsMax = 4000;
+const silentMsMax = 4000;
 
 /** What a server told last. Its role is unknown once nothing more comes. */
 export type ShownServer = Omit<ServerEvent, "role"> & { readonly role: ServerEvent["role"] | "unknown" };
@@ -109,6 +109,11 @@ export class MemberFeed {
     };
   }
 
+  /** Time since the last message, in ms. */
+  get quietMs(): number {
+    return performance.now() - this.#heardMs;
+  }
+
   /** Returns false if there is no connection. */
   send(message: object): boolean {
     if (this.#socket?.readyState !== WebSocket.OPEN) return false;
@@ -144,7 +149,7 @@ export class MemberFeed {
   /** A stopped process keeps its connections, so a lost one is not the only sign. */
   #noticeSilence(unanswered: string): void {
     const now = this.server.peek();
-    const silentMs = performance.now() - this.#heardMs;
+    const silentMs = this.quietMs;
     if (now?.role === "unknown" || silentMs < silentMsMax) return;
     if (now === null) return void (this.refusal.value ??= unanswered);
     const { search: _, ...known } = now;

@@ -1,17 +1,20 @@
 import type { JSX } from "preact";
 import { clockTime, lastingWords } from "../timeWords.ts";
 import { ensemble, feeds } from "../leaderFeed.ts";
-import { silentMsMax } from "../memberFeed.ts";
-import { silentSince, type ShownServer } from "../pageFeed.ts";
-import { missingWords, searchWords } from "./outageWords.ts";
+import type { MemberFeed } from "../memberFeed.ts";
+import { silentSince } from "../pageFeed.ts";
+import { electionMsMax, missingWords, searchWords } from "./outageWords.ts";
 
 /** Says above every view what is wrong with the server, in numbers. Nothing while all is well. */
 export function OutageNote(): JSX.Element | null {
   const since = silentSince.value;
   const own = ensemble.value;
-  const other = witness();
+  const feed = witness();
+  const other = feed?.server.value ?? null;
+  const aloneMs = own?.search?.forMs ?? 0;
   // A member that is cut off cannot tell that from an outage of all. The page can, if it hears a leader.
-  const isCutOff = (own?.search?.forMs ?? 0) > silentMsMax && other?.role === "leader";
+  const isLeaderHeard = other?.role === "leader" && (feed?.quietMs ?? 0) < aloneMs - electionMsMax / 3;
+  const isCutOff = aloneMs > electionMsMax && isLeaderHeard;
   const now = since !== null || isCutOff ? other : own;
   const search =
     now?.search === undefined
@@ -31,7 +34,7 @@ export function OutageNote(): JSX.Element | null {
       )}
       {isCutOff && (
         <p class="note bad">
-          {`This member has had no leader for ${lastingWords(own?.search?.forMs ?? 0)}. `}
+          {`This member has had no leader for ${lastingWords(aloneMs)}. `}
           <span role="status">{`It does not reach member ${other.id}, which leads.`}</span>
         </p>
       )}
@@ -54,10 +57,8 @@ export function OutageNote(): JSX.Element | null {
   );
 }
 
-/** Returns what a member says that answers. A leader knows the most. */
-function witness(): ShownServer | null {
-  const heard = feeds.value.flatMap(({ feed }) =>
-    feed.trouble.value === null ? (feed.server.value ?? []) : [],
-  );
-  return heard.find(({ role }) => role === "leader") ?? heard[0] ?? null;
+/** Returns the feed of a member that answers. A leader knows the most. */
+function witness(): MemberFeed | undefined {
+  const heard = feeds.value.map(({ feed }) => feed).filter(({ trouble }) => trouble.value === null);
+  return heard.find(({ server }) => server.value?.role === "leader") ?? heard[0];
 }

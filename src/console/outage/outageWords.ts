@@ -2,7 +2,7 @@ import { clockTime, counted, lastingWords } from "../timeWords.ts";
 import type { LeaderSearch, Member } from "../../core/stats/feedForm.ts";
 
 /** An election takes less. Nobody has to read of it. */
-const electionMsMax = 1500;
+export const electionMsMax = 1500;
 
 /** What is wrong: how long it lasts, which changes all the time, and what a screen reader tells. */
 export interface OutageWords {
