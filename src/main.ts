@@ -1,4 +1,4 @@
-import { parseCommand } from "./shell/cli/commandLine.ts";
+import { parseCommand, type Command } from "./shell/cli/commandLine.ts";
 import { nameServerProcess } from "./shell/cli/processName.ts";
 import { stopSignals } from "./shell/cli/signals.ts";
 
@@ -12,17 +12,8 @@ async function main(): Promise<number> {
   switch (command.kind) {
     case "exit":
       return command.exitCode;
-    case "serve": {
-      const { checkConfig, printConfig } = command.options;
-      if (checkConfig !== true && printConfig !== true) nameServerProcess();
-      const { serve } = await import("./shell/cli/serve.ts");
-      if (process.env["ZABRA_MEMBER_ADDRESS"])
-        return serve(command, () => import("./shell/scaling/runScaled.ts"));
-      // Only a process that `zabra ensemble` has forked has both.
-      if (process.env["ZABRA_STAGE"] && process.send !== undefined)
-        return serve(command, () => import("./shell/breaking/stagedServer.ts"));
-      return serve(command, () => import("./shell/server/server.ts"));
-    }
+    case "serve":
+      return runServe(command);
     case "ensemble": {
       const { runEnsemble } = await import("./shell/cli/startEnsemble.ts");
       return runEnsemble(command, process.stdout);
@@ -71,6 +62,18 @@ async function main(): Promise<number> {
       return runStatus(command, process.stdout, process.stderr);
     }
   }
+}
+
+async function runServe(command: Extract<Command, { kind: "serve" }>): Promise<number> {
+  const { checkConfig, printConfig } = command.options;
+  if (checkConfig !== true && printConfig !== true) nameServerProcess();
+  const { serve } = await import("./shell/cli/serve.ts");
+  if (process.env["ZABRA_MEMBER_ADDRESS"])
+    return serve(command, () => import("./shell/scaling/runScaled.ts"));
+  // Only a process that `zabra ensemble` has forked has both.
+  if (process.env["ZABRA_STAGE"] && process.send !== undefined)
+    return serve(command, () => import("./shell/breaking/stagedServer.ts"));
+  return serve(command, () => import("./shell/server/server.ts"));
 }
 
 /** Returns the signal that stops a benchmark in good order. */
