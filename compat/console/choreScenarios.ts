@@ -244,7 +244,8 @@ export const choreScenarios: readonly Scenario[] = [
         const wanted = "Export marked…,Unmark,Search…,Export…,Mark";
         await until(names, (now) => now.join() === wanted);
         const web = await connect(`${server.url.replace("http", "ws")}zk`);
-        await rejects(web.set("/wall", "other"), NotReadOnlyError).finally(() => web.close());
+        await rejects(web.set("/wall", "other"), NotReadOnlyError);
+        await web.close();
       } finally {
         await page.goto("about:blank");
         await server.remove();

@@ -10,7 +10,7 @@ import { pathWords } from "./choreWords.ts";
 import { isGzip, unpacked, unpackedBytesMax } from "./gzip.ts";
 import { visit } from "./readZnodes.ts";
 
-/** A search ends with so many znodes. */
+/** The most znodes that a search finds. */
 const hitsMax = 200;
 /** Characters that are shown on each side of what is found. */
 const aroundLength = 30;

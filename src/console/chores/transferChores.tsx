@@ -117,6 +117,16 @@ export function importChore(): Chore {
 /** Wrong lines that are shown. */
 const wrongMax = 10;
 
+const decoder = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
+
+function lineText(line: Uint8Array): string {
+  try {
+    return decoder.decode(line);
+  } catch {
+    throw new LineError("it is no UTF-8; save the file as UTF-8");
+  }
+}
+
 /** Reads all lines of a file. Rejects with an error that names the first wrong ones. */
 async function wantedBy(work: Work, file: unknown): Promise<Wanted> {
   if (!(file instanceof File)) throw new Error("Choose a file");
@@ -129,17 +139,15 @@ async function wantedBy(work: Work, file: unknown): Promise<Wanted> {
   for (const path of ["/", "/zookeeper", quotaRoot]) tree.put(path, emptyZnode);
   const found = new LineTree(tree, pageCodec);
   const wrong: string[] = [];
-  const decoder = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
   function* lines(bytes: Uint8Array): Generator<undefined> {
     for (let at = 0, number = 1; at < bytes.length && wrong.length < wrongMax; number++) {
       const end = bytes.indexOf(10, at) + 1 || bytes.length;
       try {
-        const text = decoder.decode(bytes.subarray(at, end)).replace(/\n$/, "");
+        const text = lineText(bytes.subarray(at, end)).replace(/\n$/, "");
         found.add(number === 1 ? text.replace(/^\ufeff/, "") : text);
       } catch (error) {
-        if (!(error instanceof LineError || error instanceof TypeError)) throw error;
-        const why = error instanceof LineError ? error.message : "it is no UTF-8; save the file as UTF-8";
-        wrong.push(`Line ${number}: ${why}`);
+        if (!(error instanceof LineError)) throw error;
+        wrong.push(`Line ${number}: ${error.message}`);
       }
       if (number > 2 * znodesMax || tree.all.size > znodesMax) throw tooMuch();
       at = end;

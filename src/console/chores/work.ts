@@ -63,7 +63,7 @@ export class Work {
     if (this.#halt !== null) throw this.#halt;
   }
 
-  /** Sends a request as it is: the methods of the client make no difference between no data and empty data. */
+  /** Sends a request as it is: the methods of the client take no data for empty data. */
   async ask<Type extends AskedType>(
     type: Type,
     path: string,

@@ -29,7 +29,7 @@ export interface Step {
   wasDone(work: Work): Promise<boolean>;
 }
 
-/** Is asked just before a znode is deleted. Resolves with false to leave it out, or rejects to end the work. */
+/** Is asked just before a deletion. Resolves with false to leave it out, or rejects to end the work. */
 export type Guard = (work: Work, path: string) => Promise<boolean>;
 
 /** Returns the steps that write changes: as few transactions as servers accept, then the ACLs. */

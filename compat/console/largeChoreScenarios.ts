@@ -1,0 +1,74 @@
+import { equal } from "node:assert/strict";
+import { gzipSync } from "node:zlib";
+import { OpCode } from "../../protocol/opcodes.ts";
+import { atRequest, dialogOf, fill, meanwhile, push, says } from "./choreStage.ts";
+import { press, staysQuick, typeInto } from "./readers.ts";
+import { rowOf, visit, type Scenario } from "./scenario.ts";
+
+const childrenCount = 20_000;
+
+const scenarios: readonly Scenario[] = [
+  {
+    title: "large chores: 20,000 children are searched, marked, copied and deleted without a long task",
+    async run(stage) {
+      const { page, zk } = stage;
+      page.setDefaultTimeout(300_000);
+      await fill(zk, "/wide", childrenCount);
+      await staysQuick(page, "chores with 20,000 children", async () => {
+        await visit(stage, "tree/wide");
+        await push(page, "Search…");
+        await atRequest(page, OpCode.getChildren2, 300, "held");
+        await page.keyboard.type("n19999\n");
+        await meanwhile(page, () => page.keyboard.press("Escape"));
+        await says(page, /Looked at \d+ znodes, which are not all/);
+        await typeInto(page, dialogOf(page).getByLabel("Text"), "n1");
+        await page.keyboard.press("Enter");
+        await says(page, "The search ends at 200 znodes");
+        await page.keyboard.press("Escape");
+        await push(page, "Copy…");
+        await typeInto(page, page.getByLabel("New path"), "/wide2");
+        await page.keyboard.press("Enter");
+        await atRequest(page, OpCode.multi, 1, "held");
+        await push(page, "Copy 20,001 znodes");
+        await meanwhile(page, () => push(page, "Stop"));
+        await says(page, "Stopped");
+        const written = (await zk.countBelow("/wide2")) + 1;
+        await says(page, `Done: the part that creates ${written.toLocaleString("en")} znodes`);
+        await push(page, "Go on");
+        await says(page, "Done: /wide copied");
+        equal(await zk.countBelow("/wide2"), childrenCount);
+        await visit(stage, "tree/wide2/n00000");
+        await press(page, rowOf(page, "n00000"), "ControlOrMeta+a");
+        await push(page, "Delete marked…");
+        await push(page, "Delete 20,000 znodes");
+        await dialogOf(page).waitFor({ state: "detached" });
+      });
+      equal(await zk.countBelow("/wide2"), 0);
+    },
+  },
+  {
+    title:
+      "large chores: a znode of 1 MB, and gzip that holds 15 MB, are shown and exported without a long task",
+    async run(stage) {
+      const { page, zk } = stage;
+      const json = (count: number): string =>
+        JSON.stringify(Array.from({ length: count }, (_, i) => ({ host: "a.example", port: i % 10 })));
+      await zk.create("/mega/json", json(33_000), { parents: true });
+      await zk.create("/mega/bytes", new Uint8Array(1e6).fill(200));
+      await zk.create("/mega/gzip", gzipSync(json(500_000)));
+      await staysQuick(page, "large znodes", async () => {
+        for (const name of ["json", "bytes", "gzip"]) {
+          await visit(stage, `tree/mega/${name}`);
+          await page.getByText(/^(1 MB|990 KB|15 MB, as gzip)/).waitFor();
+          await page.getByRole("group", { name: "Data, line by line" }).waitFor();
+          await push(page, "Export…");
+          await push(page, "Export");
+          await says(page, "The browser saves 1 znode");
+        }
+      });
+    },
+  },
+];
+
+/** They take minutes under a trace, so they run only with LARGE=1. */
+export const largeChoreScenarios = process.env["LARGE"] === "1" ? scenarios : [];
