@@ -149,7 +149,7 @@ async function use(
   }
 }
 
-/** Waits for half of `ms` at least. Chance decides about the rest, so that clients do not come all at once. */
+/** Waits for half of `ms` at least. Chance decides the rest, so that clients do not all come at once. */
 async function pause(world: ClientWorld, ms: number, closing: AbortSignal): Promise<void> {
   const cancels: (() => void)[] = [];
   await new Promise<void>((resolve) => {

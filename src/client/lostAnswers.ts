@@ -45,7 +45,7 @@ export function remove(zk: ZooKeeper, path: string): Promise<void> {
   return again(() => zk.delete(path)).catch(unless(NoNodeError, undefined));
 }
 
-/** Creates a folder with its parents, unless it is there. The servers delete a container that is left empty. */
+/** Creates a folder with its parents, unless it is there. The servers delete a container once empty. */
 export async function createFolder(
   zk: ZooKeeper,
   path: string,

@@ -31,7 +31,7 @@ export interface Queue {
   take(options?: RequestOptions): Promise<TakenItem>;
 }
 
-/** An item with the lock on it. Without `done` it goes back to the queue, at `release` or with the session. */
+/** An item and its lock. Without `done` it goes back to the queue, at `release` or with the session. */
 export interface TakenItem extends HeldLock {
   readonly data: Uint8Array;
   /** All messages of the item, of which `data` is the first. Only Curator's `putMulti` writes several. */
