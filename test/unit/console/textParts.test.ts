@@ -1,5 +1,5 @@
 import { expect } from "chai";
-import { isLong, partsOf } from "../../../src/console/znode/textParts.ts";
+import { isLong, partsOf, shortParts } from "../../../src/console/znode/textParts.ts";
 
 describe("a long text", () => {
   it("is cut after some lines, and nothing is lost", () => {
@@ -14,5 +14,14 @@ describe("a long text", () => {
     expect(isLong("a\n".repeat(1500))).to.equal(false);
     expect(isLong("\n".repeat(5000))).to.equal(true);
     expect(isLong("a".repeat(60_000))).to.equal(true);
+  });
+});
+
+describe("a part with very long lines", () => {
+  it("is cut after a line if there is one, never within a character, and loses nothing", () => {
+    const text = `first\nx${"😀".repeat(60_000)}`;
+    const parts = shortParts(text);
+    expect(parts.map((part) => part.length)).to.deep.equal([6, 50_001, 50_000, 20_000]);
+    expect(parts.join("")).to.equal(text);
   });
 });
