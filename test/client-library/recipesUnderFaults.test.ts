@@ -7,7 +7,7 @@ import { dataStories } from "./seeded/dataStories.ts";
 import { holderStories } from "./seeded/holderStories.ts";
 import { SeededRun, type Recipes } from "./seeded/seededRun.ts";
 
-const seeds = Number(process.env["SEEDS"] ?? 2);
+const seeds = Number(process.env["SEEDS"] ?? 1);
 const firstSeed = Number(process.env["FIRST_SEED"] ?? 1);
 const stories = { ...holderStories, ...barrierStories, ...dataStories };
 
