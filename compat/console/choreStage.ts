@@ -2,6 +2,7 @@ import { execFile } from "node:child_process";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 import type { Locator, Page } from "playwright-core";
+import { OpCode } from "../../protocol/opcodes.ts";
 import type { ZooKeeper } from "../../src/client/node/nodeClient.ts";
 import { press } from "./readers.ts";
 import { until, type Stage } from "./scenario.ts";
@@ -47,7 +48,7 @@ export async function fill(zk: ZooKeeper, path: string, count: number, data = ""
 
 /**
  * Does something to one request of the page: to that of a type, after `passed` others of it. Its answer is
- * lost, or the request itself, or it waits with all later ones until `release`.
+ * lost, or the request itself, or it waits with all later ones until `release`. Pings pass.
  */
 export async function atRequest(
   page: Page,
@@ -65,7 +66,7 @@ export async function atRequest(
       for (const [web, frame] of held) web.send(frame);
     };
     WebSocket.prototype.send = function (frame) {
-      if (typeof frame === "string") return send.call(this, frame);
+      if (typeof frame === "string" || frame[7] === ${OpCode.ping}) return send.call(this, frame);
       if (!isHeld && (frame[7] !== ${type} || left-- > 0)) return send.call(this, frame);
       if (${fate === "held"}) return void ((isHeld = true), held.push([this, frame.slice()]));
       if (${fate === "answer lost"}) send.call(this, frame);

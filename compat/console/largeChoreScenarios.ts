@@ -1,5 +1,6 @@
 import { equal } from "node:assert/strict";
 import { gzipSync } from "node:zlib";
+import type { Page } from "playwright-core";
 import { OpCode } from "../../protocol/opcodes.ts";
 import { atRequest, dialogOf, fill, meanwhile, push, says } from "./choreStage.ts";
 import { press, staysQuick, typeInto } from "./readers.ts";
@@ -7,14 +8,26 @@ import { rowOf, visit, type Scenario } from "./scenario.ts";
 
 const childrenCount = 20_000;
 
+/**
+ * Lets the page go on up to a held request, then traces what follows. A trace of all requests of a large chore
+ * has more than 500 MB, and its long tasks come at the ends of a reading.
+ */
+async function quickFromHeld(page: Page, what: string, rest: () => Promise<void>): Promise<void> {
+  await page.evaluate("new Promise(function look(done) { isHeld ? done() : setTimeout(look, 50, done) })");
+  await staysQuick(page, what, async () => {
+    await page.evaluate("release()");
+    await rest();
+  });
+}
+
 const scenarios: readonly Scenario[] = [
   {
     title: "large chores: 20,000 children are searched, marked, copied and deleted without a long task",
     async run(stage) {
       const { page, zk } = stage;
-      page.setDefaultTimeout(300_000);
+      page.setDefaultTimeout(60_000);
       await fill(zk, "/wide", childrenCount);
-      await staysQuick(page, "chores with 20,000 children", async () => {
+      await staysQuick(page, "a search in 20,000 children", async () => {
         await visit(stage, "tree/wide");
         await push(page, "Search…");
         await atRequest(page, OpCode.getChildren2, 300, "held");
@@ -25,9 +38,12 @@ const scenarios: readonly Scenario[] = [
         await page.keyboard.press("Enter");
         await says(page, "The search ends at 200 znodes");
         await page.keyboard.press("Escape");
-        await push(page, "Copy…");
-        await typeInto(page, page.getByLabel("New path"), "/wide2");
-        await page.keyboard.press("Enter");
+      });
+      await push(page, "Copy…");
+      await typeInto(page, page.getByLabel("New path"), "/wide2");
+      await atRequest(page, OpCode.getData, childrenCount - 200, "held");
+      await page.keyboard.press("Enter");
+      await quickFromHeld(page, "the plan and the writes of a copy", async () => {
         await atRequest(page, OpCode.multi, 1, "held");
         await push(page, "Copy 20,001 znodes");
         await meanwhile(page, () => push(page, "Stop"));
@@ -39,10 +55,14 @@ const scenarios: readonly Scenario[] = [
         equal(await zk.countBelow("/wide2"), childrenCount);
         await visit(stage, "tree/wide2/n00000");
         await press(page, rowOf(page, "n00000"), "ControlOrMeta+a");
-        await push(page, "Delete marked…");
-        await push(page, "Delete 20,000 znodes");
-        await dialogOf(page).waitFor({ state: "detached" });
+        await page.getByText("20,000 marked").waitFor();
       });
+      await atRequest(page, OpCode.exists, childrenCount - 200, "held");
+      await push(page, "Delete marked…");
+      await quickFromHeld(page, "the plan of a deletion", () => says(page, "This deletes 20,000 znodes"));
+      await atRequest(page, OpCode.multi, 3, "held");
+      await push(page, "Delete 20,000 znodes");
+      await quickFromHeld(page, "the end of a deletion", () => dialogOf(page).waitFor({ state: "detached" }));
       equal(await zk.countBelow("/wide2"), 0);
     },
   },
@@ -70,5 +90,5 @@ const scenarios: readonly Scenario[] = [
   },
 ];
 
-/** They take minutes under a trace, so they run only with LARGE=1. */
+/** They take up to minutes, so they run only with LARGE=1. */
 export const largeChoreScenarios = process.env["LARGE"] === "1" ? scenarios : [];

@@ -5,7 +5,7 @@ import { decodeUtf8, encodeUtf8 } from "../auth/charsets.ts";
 const controls = /[\0-\x08\x0b\x0c\x0e-\x1f]/;
 const replacement = "\ufffd";
 
-/** Most data that are no text show it within so many bytes. */
+/** Most data that are no text show it within this length. */
 const lookBytes = 1024;
 
 function beginsAsText(data: Uint8Array): boolean {
