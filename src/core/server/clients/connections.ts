@@ -12,6 +12,8 @@ export const closedAtOnceMax = 500;
 
 /** All open connections: accepts them, closes silent ones, pauses and closes them. */
 export class Connections {
+  /** Number of writes that were on their way to the leader or back when their connections ended. */
+  orphanedWrites = 0;
   readonly limits: ConnectionLimits;
   /** The time by which each connection has to send something. */
   readonly expiry: ExpiryQueue<ClientConnection>;
@@ -146,7 +148,10 @@ export class Connections {
       // A proposal of this server leaves the pipeline when it is applied. A forwarded write is dropped here:
       // the leader's decision comes back as a transaction that no client waits for.
       if (next.isHeld) this.#drop(next.type, next.err !== 0, false, next);
-      else if (next.isForwarded) this.#drop(next.requestType, false, true, next);
+      else if (next.isForwarded) {
+        this.orphanedWrites++;
+        this.#drop(next.requestType, false, true, next);
+      }
     }
   }
 

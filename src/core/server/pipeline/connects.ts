@@ -170,6 +170,7 @@ export class Connects {
     this.#revalidations.delete(sessionId);
     if (connection.phase !== "connecting") return;
     if (!isValid) return this.#server.answers.refuse(connection);
+    connection.earlierWrites = "unknown";
     this.#adopt(connection, sessionId);
   }
 

@@ -27,6 +27,8 @@ export class LearnerWrites implements Writes {
   readonly #leader: LeaderLink;
   readonly #commits: Commits;
   readonly #reader = new JuteReader(new Uint8Array(0));
+  /** How many of `orphanedWrites` are committed for certain. */
+  #settledOrphans = 0;
 
   constructor(
     server: ServedClients,
@@ -60,6 +62,7 @@ export class LearnerWrites implements Writes {
       return this.#reads.drain(connection);
     }
     if (connection.heldCount > 0) this.syncs.sendNow();
+    if (connection.earlierWrites === "unknown") this.#findEarlierWrites(connection);
     account.asked(connection, xid, type, reader, true);
     const body = reader.readBytes(reader.remaining);
     const waiting = Proposal.forwarded(sessionId, xid, type, connection, receivedMs, largeBytes);
@@ -75,6 +78,24 @@ export class LearnerWrites implements Writes {
       if (session !== null) session.closing = true;
     }
     this.#leader.request(sessionId, xid, type, body, authIds);
+  }
+
+  /**
+   * DIFFERS: a client such as kazoo counts its xids from 1 on each connection, while writes of the last one
+   * may be under way. After a move to another follower, Apache answers a new write with the outcome of an old
+   * one that has its xid.
+   */
+  #findEarlierWrites(connection: ClientConnection): void {
+    const { orphanedWrites } = this.#server.connections;
+    // Apache's leader may call a session valid before it proposes a write that it has got earlier.
+    const known = orphanedWrites === this.#settledOrphans ? this.#leader.lastProposedZxid : null;
+    connection.earlierWrites = known ?? "asked";
+    if (known !== null) return;
+    // The answer comes after the commits of earlier writes, and before those of later ones.
+    this.syncs.send(() => {
+      connection.earlierWrites = null;
+      this.#settledOrphans = orphanedWrites;
+    });
   }
 
   propose(type: number, sessionId: bigint, body: Uint8Array, connection: ClientConnection | null): void {
@@ -99,6 +120,7 @@ export class LearnerWrites implements Writes {
       waiting instanceof Proposal &&
       waiting.isForwarded &&
       waiting.cxid === cxid &&
+      !isEarlier(connection?.earlierWrites ?? null, zxid) &&
       mayBecome(waiting, op)
     ) {
       waiting.decide(zxid, time, op);
@@ -120,12 +142,16 @@ export class LearnerWrites implements Writes {
   }
 }
 
+function isEarlier(earlier: ClientConnection["earlierWrites"], zxid: bigint): boolean {
+  return earlier !== null && (typeof earlier === "string" || zxid <= earlier);
+}
+
 /**
  * Whether the transaction can be the result of the waiting write. The server's own createSession and
  * closeSession have cxid 0, which a client may use as well. So a transaction about the session itself only
- * answers a request of the same type.
+ * answers a request of the same type. No transaction answers a sync.
  */
 function mayBecome({ requestType }: Proposal, { type }: DecodedTxn["op"]): boolean {
   const isAboutSession = type === OpCode.createSession || type === OpCode.closeSession;
-  return !isAboutSession || type === requestType;
+  return isAboutSession ? type === requestType : requestType !== OpCode.sync;
 }

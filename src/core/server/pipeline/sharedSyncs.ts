@@ -39,11 +39,16 @@ export class SharedSyncs implements Proofs {
     const ticket = this.#asked;
     if (ticket === this.#sent) return;
     this.#sent = ticket;
-    this.await(() => {
+    this.send(() => {
       this.#proven = ticket;
       if (this.#sent === ticket) this.sendNow();
       this.#proved();
     });
+  }
+
+  /** Sends a sync of the learner's own. */
+  send(answer: () => void): void {
+    this.await(answer);
     this.#leader.request(0n, 0, OpCode.sync, rootSync, null);
   }
 

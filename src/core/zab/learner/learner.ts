@@ -363,6 +363,10 @@ export class Learner implements LeaderLink, SyncingLearner, BroadcastEffects {
     this.#flush();
   }
 
+  get lastProposedZxid(): bigint | null {
+    return this.#isParticipant ? (this.#broadcast?.lastZxid ?? null) : null;
+  }
+
   revalidate(sessionId: bigint, timeoutMs: number): void {
     this.#write(PacketType.REVALIDATE, -1n, RevalidateRequest.encode({ sessionId, timeout: timeoutMs }));
   }

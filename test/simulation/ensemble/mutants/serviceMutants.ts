@@ -78,6 +78,9 @@ export const serviceMutants: Mutants = {
         if (role.kind !== "learner") return effects.openDoor(role, mode);
         const { leader } = role;
         const twice: typeof leader = {
+          get lastProposedZxid() {
+            return leader.lastProposedZxid;
+          },
           revalidate: (sessionId, timeoutMs) => leader.revalidate(sessionId, timeoutMs),
           request: (...words) => {
             leader.request(...words);

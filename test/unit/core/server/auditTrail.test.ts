@@ -63,7 +63,11 @@ describe("the audit trail", () => {
     const asked: number[] = [];
     const role: Role = {
       kind: "learner",
-      leader: { request: (_session, cxid) => void asked.push(cxid), revalidate: () => undefined },
+      leader: {
+        request: (_session, cxid) => void asked.push(cxid),
+        revalidate: () => undefined,
+        lastProposedZxid: 0n,
+      },
     };
     const { harness, lines } = audited({ role });
     const commit = (zxid: bigint, clientId: bigint, cxid: number, type: "session" | "delete"): void => {

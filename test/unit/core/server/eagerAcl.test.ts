@@ -76,7 +76,10 @@ describe("ZooKeeperServer: enableEagerACLCheck", () => {
   it("sends nothing to the leader of a learner", () => {
     const asked: number[] = [];
     const request = (_id: bigint, _cxid: number, type: number): void => void asked.push(type);
-    const role: Role = { kind: "learner", leader: { request, revalidate: () => undefined } };
+    const role: Role = {
+      kind: "learner",
+      leader: { request, revalidate: () => undefined, lastProposedZxid: 0n },
+    };
     const options = { ...eager, localSessionsEnabled: true, localSessionsUpgradingEnabled: true };
     const client = new CoreHarness({ ...options, role }).session();
     const path = "/zookeeper/config";

@@ -17,7 +17,10 @@ const created = (path: string): TxnOp => ({
 function learning(options: HarnessOptions = {}) {
   const sent: number[] = [];
   const leader = { request: (_id: bigint, _cxid: number, type: number) => void sent.push(type) };
-  const role: Role = { kind: "learner", leader: { ...leader, revalidate: () => undefined } };
+  const role: Role = {
+    kind: "learner",
+    leader: { ...leader, revalidate: () => undefined, lastProposedZxid: 0n },
+  };
   const harness = new CoreHarness({ linearizableReads: true, ...options, role });
   let zxid = 0n;
   const commit = (clientId: bigint, cxid: number, op: TxnOp): void => {

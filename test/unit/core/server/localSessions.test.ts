@@ -36,6 +36,7 @@ function learner(options: HarnessOptions): {
     kind: "learner",
     leader: {
       request: (sessionId, cxid, type, body) => void asked.push({ sessionId, cxid, type, body: [...body] }),
+      lastProposedZxid: 0n,
       revalidate: (sessionId) => void revalidated.push(sessionId),
     },
   };
