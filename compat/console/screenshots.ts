@@ -2,11 +2,12 @@
 import { mkdir, stat } from "node:fs/promises";
 import { join } from "node:path";
 import process from "node:process";
+import { setTimeout as sleep } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
 import type { Page } from "playwright-core";
 import type { ZooKeeper } from "../../src/client/node/nodeClient.ts";
 import { findChromium, openChromium } from "./chromium.ts";
-import { StartedEnsemble } from "./startedEnsemble.ts";
+import { StartedEnsemble, type ShownMember } from "./startedEnsemble.ts";
 
 const folder = fileURLToPath(new URL("../../docs/pictures", import.meta.url));
 const bytesMax = 150_000;
@@ -47,6 +48,25 @@ async function showStep(page: Page, text: string): Promise<void> {
   throw new Error(`no step says "${text}"`);
 }
 
+/** Keeps the two members busy that are left, stops the other one, and opens a new page on the last. */
+async function showOutage(page: Page, ensemble: StartedEnsemble, last: ShownMember): Promise<void> {
+  await page.goto("about:blank");
+  const zk = await ensemble.connect(last);
+  for (
+    const endMs = Date.now() + 45_000;
+    Date.now() < endMs;
+    await sleep(20 + 15 * Math.sin(Date.now() / 3000))
+  )
+    await Promise.all([zk.set("/shop/config", "{}"), zk.get("/shop/config"), zk.children("/shop")]);
+  await zk.close();
+  for (const member of ensemble.followers) if (member.id !== last.id) ensemble.stop(member);
+  await sleep(20_000);
+  await page.goto(`${last.url}#/charts`);
+  await page.getByText("a majority needs 2").waitFor();
+  await page.locator("canvas").first().waitFor();
+  await sleep(1500);
+}
+
 async function main(): Promise<void> {
   const program = findChromium();
   if (program === undefined) throw new Error("no Chromium on the PATH; install it, or name one in CHROMIUM");
@@ -75,6 +95,8 @@ async function main(): Promise<void> {
     await showStep(page, "the higher number wins");
     await take(page, "election", stageHeight);
     await zk.close();
+    await showOutage(page, ensemble, near);
+    await take(page, "outage");
   } finally {
     await ensemble.remove();
     await browser.close();
