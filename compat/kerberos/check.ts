@@ -7,12 +7,14 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
+import { startServer } from "../../src/index.ts";
 import { freePort } from "../../test/support/freePorts.ts";
 import { check as checkAny, end } from "../ensemble/checks.ts";
 import { pause, Place } from "../ensemble/members.ts";
 import { Launched, type LaunchOptions } from "../folders/launched.ts";
 import { Realm, realmName } from "./realm.ts";
 import { loginsLeaveNothing } from "./growth.ts";
+import { eachWayLogsIn, failuresAreNamed, outlastsTheKdc } from "./ownClient.ts";
 import { loginsDoNotDelay } from "./silentKdc.ts";
 import { newKeyIsFound, ticketsAreRenewed } from "./tickets.ts";
 
@@ -289,6 +291,22 @@ await check("members: logs tell of a stranger and of a silent KDC", () =>
 await check("a silent KDC does not delay writes and heartbeats", () =>
   loginsDoNotDelay({ folder, krb5Config: silentConfig, keyTab: keyTabs.member, loginsCount: 20 }),
 );
+
+const setting = { realm, keyTab: keyTabs.app, jaas, silentConfig };
+for (const kind of ["zabra", "apache"])
+  await check(`own client: the library and the shell log in at ${kind}`, () =>
+    withServer(kind, {}, ({ port }) => eachWayLogsIn(setting, port)),
+  );
+
+await check("own client: a session outlasts its tickets, and a KDC that is away", () =>
+  withServer("zabra", {}, ({ port }) => outlastsTheKdc(setting, port)),
+);
+
+await check("own client: a failure names its cause", async () => {
+  const plain = await startServer();
+  await withServer("zabra", {}, ({ port }) => failuresAreNamed(setting, port, plain.port));
+  await plain.stop();
+});
 
 silent.close();
 await realm.stop();

@@ -2,7 +2,7 @@ import { createRequire } from "node:module";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
-import { GssLibrary, type GssIdentity, type Koffi } from "../../src/shell/kerberos/gssLibrary.ts";
+import { GssLibrary, type GssIdentity, type Koffi } from "../../src/node/gss/gssLibrary.ts";
 import { realmName, type Realm } from "./realm.ts";
 
 const loginCount = 3000;

@@ -47,7 +47,7 @@ export interface SessionEnd {
 /** What is done on each connection before the requests of the caller. */
 export interface Entrance {
   /** Logs in and sets watches again. `sinceZxid` is the last zxid that the session has heard of. */
-  enter(ask: Ask, sinceZxid: bigint): Promise<void>;
+  enter(ask: Ask, sinceZxid: bigint, server: ServerAddress): Promise<void>;
   onEvent(event: WatcherEvent, zxid: bigint): void;
 }
 
@@ -239,9 +239,10 @@ export class ClientSession {
 
   /** Uses one connection from its beginning to its end. */
   async #connectOnce(): Promise<void> {
+    const server = this.#servers.take();
     const connection = new ServerConnection(
       this.world,
-      this.#servers.take(),
+      server,
       Math.max(welcomeMsMin, this.#options.sessionTimeoutMs / this.#servers.length),
       {
         onEvent: (event, zxid) => this.#entrance.onEvent(event, zxid),
@@ -254,7 +255,7 @@ export class ClientSession {
     connection.lastXid = this.#lastXid;
     this.#drop = () => connection.drop(new Error("the session has ended"));
     try {
-      await this.#enter(connection);
+      await this.#enter(connection, server);
       // The session may have ended meanwhile.
       if (this.#end === null) this.#connected(connection);
     } catch (error) {
@@ -282,7 +283,7 @@ export class ClientSession {
     if (this.#id === 0n && this.#uselessTries >= this.#servers.length) this.#resolveHopeless();
   }
 
-  async #enter(connection: ServerConnection): Promise<void> {
+  async #enter(connection: ServerConnection, server: ServerAddress): Promise<void> {
     const sinceZxid = this.#lastZxid;
     const welcome = await connection.open(
       {
@@ -298,12 +299,16 @@ export class ClientSession {
     this.#know(welcome);
     this.#isReadOnly = welcome.isReadOnly;
     try {
-      await this.#entrance.enter(async (type, record, xid) => {
-        const call = new Call(type, "", record);
-        connection.send(call, xid);
-        void connection.ended.then((reason) => call.fail(reason));
-        return call.answer;
-      }, sinceZxid);
+      await this.#entrance.enter(
+        async (type, record, xid) => {
+          const call = new Call(type, "", record);
+          connection.send(call, xid);
+          void connection.ended.then((reason) => call.fail(reason));
+          return call.answer;
+        },
+        sinceZxid,
+        server,
+      );
     } catch (error) {
       if (error instanceof AuthFailedError || error instanceof SessionClosedRequireAuthError)
         this.#finish("auth-failed", error);

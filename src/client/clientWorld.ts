@@ -37,4 +37,39 @@ export interface ClientWorld {
   /** Returns `count` bytes that nobody can guess. */
   randomBytes(count: number): Uint8Array;
   readonly digests: HashFunctions;
+  /**
+   * Logs in by Kerberos, which a web page cannot. Rejects with an `AuthFailedError`, or with another error if
+   * a later try may succeed.
+   */
+  readonly logInByKerberos?: (form: KerberosForm, exchange: SaslExchange) => Promise<void>;
+}
+
+/** Who logs in by Kerberos, and at whom. Without a key tab, the tickets of `kinit` are used. */
+export interface KerberosForm {
+  /** Such as `app@EXAMPLE.COM`. A key tab needs it. */
+  readonly principal?: string;
+  /** Path of the principal's keys. They get new tickets whenever the old ones end. */
+  readonly keyTab?: string;
+  /** Path of the tickets, in place of `KRB5CCNAME`. */
+  readonly ticketCache?: string;
+  /** First part of the servers' principals, `zookeeper` by default. krb5.conf decides on host and realm. */
+  readonly service?: string;
+  /** The servers' whole principal, in place of `service`. `_HOST` stands for the host in the connect string. */
+  readonly serverPrincipal?: string;
+}
+
+/** The connection on which a login takes place. */
+export interface LoginPlace {
+  /** The server's host, as the connect string has it. */
+  readonly host: string;
+  /** True until the session has logged in once. */
+  readonly isFirst: boolean;
+  /** How long a KDC may take, in ms. */
+  readonly patienceMs: number;
+}
+
+/** The server's side of a login by SASL. */
+export interface SaslExchange extends LoginPlace {
+  /** Sends a token, and resolves with the server's, if it has one. */
+  send(token: Uint8Array): Promise<Uint8Array | null>;
 }

@@ -51,6 +51,8 @@ export async function connectWith(
 ): Promise<ZooKeeper> {
   const { sessionTimeoutMs = sessionTimeoutMsDefault, readOnly = false, oneRound = false } = form;
   checkLogin(form);
+  if ((form.kerberos ?? false) !== false && world.logInByKerberos === undefined)
+    throw new TypeError("a web page cannot log in by Kerberos; write sasl or auth");
   const { servers, chroot } = parseConnectString(connectString);
   form.signal?.throwIfAborted();
   const identities = [...(form.auth ?? [])];
@@ -59,9 +61,17 @@ export async function connectWith(
     (type, path, record) => session.ask(type, path, record),
     (path) => shownPath(path, chroot),
   );
+  let isFirst = true;
   const session: ClientSession = new ClientSession(world, options, {
-    async enter(ask, sinceZxid) {
-      await logIn(world, ask, { ...form, auth: identities });
+    async enter(ask, sinceZxid, { host }) {
+      // What is left of the timeout is for telling why.
+      await logIn(
+        world,
+        ask,
+        { ...form, auth: identities },
+        { host, isFirst, patienceMs: sessionTimeoutMs / 2 },
+      );
+      isFirst = false;
       await watches.renew(ask, sinceZxid);
     },
     onEvent: (event, zxid) => watches.onEvent(event, zxid),

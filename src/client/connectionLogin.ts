@@ -3,7 +3,7 @@ import { OpCode } from "../../protocol/opcodes.ts";
 import { hex } from "../core/auth/hashFunctions.ts";
 import { DigestMd5Client } from "../core/auth/sasl/digestMd5Client.ts";
 import type { Ask } from "./clientSession.ts";
-import type { ClientWorld } from "./clientWorld.ts";
+import type { ClientWorld, KerberosForm, LoginPlace } from "./clientWorld.ts";
 import { bytesOf, type Data } from "./createForm.ts";
 import {
   anything,
@@ -21,6 +21,11 @@ export interface LoginForm {
   readonly auth?: readonly { readonly scheme: string; readonly auth: Data }[];
   /** A user of the servers' JAAS file, who logs in by SASL DIGEST-MD5. */
   readonly sasl?: { readonly username: string; readonly password: string };
+  /**
+   * Logs in by Kerberos (SASL GSSAPI); `true` takes the tickets of `kinit`. It needs Node, and the library of
+   * MIT Kerberos.
+   */
+  readonly kerberos?: boolean | KerberosForm;
 }
 
 const isSecret = true;
@@ -34,6 +39,7 @@ export const loginKinds: OptionKinds<LoginForm> = {
     isSecret,
   },
   sasl: anything,
+  kerberos: anything,
 };
 
 /** Throws a TypeError that says what to write if a login leaves open who the client is. */
@@ -45,9 +51,16 @@ export function checkLogin({ auth, sasl }: LoginForm): void {
 }
 
 /** Logs in on a connection. Rejects with an `AuthFailedError` if the server refuses. */
-export async function logIn(world: ClientWorld, ask: Ask, { auth = [], sasl }: LoginForm): Promise<void> {
+export async function logIn(world: ClientWorld, ask: Ask, form: LoginForm, place: LoginPlace): Promise<void> {
+  const { auth = [], sasl, kerberos = false } = form;
   // First, because a server may let nobody do anything before.
   if (sasl !== undefined) await saslLogin(world, ask, sasl);
+  if (kerberos !== false) {
+    const send = async (token: Uint8Array): Promise<Uint8Array | null> =>
+      (await ask(OpCode.sasl, { token })).body.token;
+    if (world.logInByKerberos === undefined) throw new AuthFailedError("", "Kerberos needs Node");
+    await world.logInByKerberos(kerberos === true ? {} : kerberos, { ...place, send });
+  }
   for (const { scheme, auth: secret } of auth) {
     const record = { type: 0, scheme, auth: bytesOf(secret) };
     await ask(OpCode.auth, record, Xid.AUTH).catch((error: unknown) => {

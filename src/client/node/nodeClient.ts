@@ -1,10 +1,11 @@
 import "../../shell/launch/refuseOldNode.ts";
 import "../../core/disposeSymbol.ts";
-import type { ClientWorld } from "../clientWorld.ts";
+import type { ClientWorld, KerberosForm } from "../clientWorld.ts";
 import { connectWith, sessionKinds, type SessionForm } from "../connectWith.ts";
 import { anything, checkOptions, type OptionKinds } from "../../core/optionKinds.ts";
 import { openWebSocketLink } from "../webSocketLink.ts";
 import type { ZooKeeper } from "../zooKeeper.ts";
+import { checkKerberos } from "./kerberosForm.ts";
 import { nodeWorld } from "./nodeWorld.ts";
 import { openTcpLink, tlsSettingsOf } from "./tcpLink.ts";
 import type { TlsForm } from "./tlsForm.ts";
@@ -26,6 +27,7 @@ const connectKinds: OptionKinds<ConnectOptions> = { ...sessionKinds, tls: anythi
  */
 export async function connect(connectString: string, options: ConnectOptions = {}): Promise<ZooKeeper> {
   checkOptions("connect", options, connectKinds);
+  checkKerberos(options);
   const { tls = false, ...form } = options;
   return connectWith({ ...nodeWorld, open: await opener(connectString, tls) }, connectString, form);
 }
@@ -39,6 +41,6 @@ async function opener(connectString: string, tls: TlsForm | false): Promise<Clie
   return ({ url = "" }, events) => openWebSocketLink(url, events, () => openNodeWebSocket(url, settings));
 }
 
-export type { TlsForm };
+export type { KerberosForm, TlsForm };
 export * from "../clientNames.ts";
 export * from "../recipes.ts";

@@ -13,6 +13,8 @@ export const nodeWorld: Omit<ClientWorld, "open"> = {
   nowMs: steadyMs,
   randomBytes,
   digests: nodeHashFunctions,
+  logInByKerberos: async (form, exchange) =>
+    (await import("./kerberosLogin.ts")).kerberosLogin(form, exchange),
 };
 
 /** Returns a link over a stream. `explain` makes the reason of its end from an error of the stream. */

@@ -6,7 +6,7 @@ import { ZabraError } from "../../core/zabraError.ts";
 import { clientKerberos } from "../config/jaasFile.ts";
 import type { SaslConfig, ServerConfig } from "../config/serverConfig.ts";
 import { kerberosEnvironment } from "./kerberosEnvironment.ts";
-import { GssLogins, type GssLogin } from "./gssLogins.ts";
+import { GssLogins, type GssLogin } from "../../node/gss/gssLogins.ts";
 
 /** Logins of clients by Kerberos. A client is known by its connection. */
 export class KerberosLogins {

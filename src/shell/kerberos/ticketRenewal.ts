@@ -1,6 +1,6 @@
 import { execFile } from "node:child_process";
 import { clearTimeout, setTimeout } from "../../node/realTime.ts";
-import type { GssLogins } from "./gssLogins.ts";
+import type { GssLogins } from "../../node/gss/gssLogins.ts";
 
 /** Part of the life of a ticket after which it is renewed (Login of Apache). */
 const renewalPart = 0.8;

@@ -1,5 +1,5 @@
 import type { QuorumKerberosConfig } from "../config/kerberosConfig.ts";
-import { GssLogins } from "../kerberos/gssLogins.ts";
+import { GssLogins } from "../../node/gss/gssLogins.ts";
 import { kerberosEnvironment, type DataPlace } from "../kerberos/kerberosEnvironment.ts";
 import { TicketRenewal } from "../kerberos/ticketRenewal.ts";
 import { QuorumKerberos, type QuorumKerberosOptions } from "./quorumKerberos.ts";

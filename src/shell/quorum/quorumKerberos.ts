@@ -3,7 +3,7 @@ import { QuorumAuthPacket, quorumAuthMagic, QuorumAuthStatus } from "../../../pr
 import { GssapiClient } from "../../core/auth/sasl/gssapiClient.ts";
 import { GssapiServer } from "../../core/auth/sasl/gssapiServer.ts";
 import type { GssMove, GssResult } from "../../core/auth/sasl/gssStep.ts";
-import type { GssLogin, GssLogins } from "../kerberos/gssLogins.ts";
+import type { GssLogin, GssLogins } from "../../node/gss/gssLogins.ts";
 import type { TicketRenewal } from "../kerberos/ticketRenewal.ts";
 import { AuthPackets } from "./authPackets.ts";
 import { canonicalName, fullName } from "./canonicalName.ts";

@@ -1,3 +1,4 @@
+import type { KerberosForm } from "../../client/clientWorld.ts";
 import { ZabraError } from "../../core/zabraError.ts";
 
 /** How to reach the servers, as a command line says it. Nothing is read or checked yet. */
@@ -17,6 +18,9 @@ export interface ConnectionForm {
   readonly logins: string[];
   /** A file with such a login in each line. */
   loginFile: string | undefined;
+  /** Undefined if no option asks for Kerberos. */
+  kerberos: KerberosForm | undefined;
+  serverPrincipal: string | undefined;
 }
 
 /** Session timeout of zkCli, in ms. */
@@ -33,6 +37,8 @@ export function emptyForm(): ConnectionForm {
     pem: {},
     logins: [],
     loginFile: undefined,
+    kerberos: undefined,
+    serverPrincipal: undefined,
   };
 }
 
@@ -43,6 +49,9 @@ const valueOptions: Readonly<Record<string, (form: ConnectionForm, value: string
   "client-configuration": (form, value) => (form.configuration = value),
   auth: (form, value) => form.logins.push(value),
   "auth-file": (form, value) => (form.loginFile = value),
+  principal: (form, principal) => (form.kerberos = { ...form.kerberos, principal }),
+  keytab: (form, keyTab) => (form.kerberos = { ...form.kerberos, keyTab }),
+  "server-principal": (form, value) => (form.serverPrincipal = value),
   ca: (form, value) => (form.pem.ca = value),
   cert: (form, value) => (form.pem.cert = value),
   key: (form, value) => (form.pem.key = value),
@@ -51,6 +60,7 @@ const valueOptions: Readonly<Record<string, (form: ConnectionForm, value: string
 const flags: Readonly<Record<string, (form: ConnectionForm) => void>> = {
   r: (form) => (form.readOnly = true),
   "read-only": (form) => (form.readOnly = true),
+  kerberos: (form) => (form.kerberos ??= {}),
   tls: (form) => void form.properties.set("zookeeper.client.secure", "true"),
 };
 
@@ -63,6 +73,9 @@ export const connectionHelp = `  --server <list>         host:port[,host:port...
   --cert <pem> --key <pem>  this client's own certificate and its key
   --auth <scheme:text>    log in, as in --auth digest:bob:secret; may be repeated
   --auth-file <file>      the same from a file, a login in each line; keeps passwords out of ps
+  --kerberos              log in by Kerberos, with the tickets of kinit
+  --principal <name> --keytab <file>  the same with a key tab
+  --server-principal <name>  that of the servers, if it is not zookeeper/<host>; may have _HOST
   --client-configuration <file>, -D<name>=<value>
                           client properties as zkCli reads them, such as zookeeper.client.secure`;
 

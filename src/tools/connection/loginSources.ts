@@ -1,5 +1,7 @@
+import type { KerberosForm } from "../../client/clientWorld.ts";
 import type { LoginForm } from "../../client/connectionLogin.ts";
 import { parseJaas, type JaasEntry } from "../../core/auth/sasl/jaasSyntax.ts";
+import { readKrb5Login } from "../../core/auth/sasl/krb5LoginModule.ts";
 import { ZabraError } from "../../core/zabraError.ts";
 import { readTextFile } from "../../shell/textFile.ts";
 import type { ClientProperties } from "./clientProperties.ts";
@@ -8,12 +10,12 @@ import type { ConnectionForm } from "./connectionForm.ts";
 const jaasKey = "java.security.auth.login.config";
 
 /**
- * Returns who the client is: the logins of the command line and of its file, and the user of the JAAS file
- * that zkCli would read. Throws a `ZabraError` for a login that cannot be used.
+ * Returns who the client is: the logins of the command line and of its file, and the user or principal of
+ * the JAAS file that zkCli would read. Throws a `ZabraError` for a login that cannot be used.
  */
 export function readClientLogins(
   properties: ClientProperties,
-  { logins, loginFile }: Pick<ConnectionForm, "logins" | "loginFile">,
+  { logins, loginFile, kerberos, serverPrincipal }: ConnectionForm,
 ): LoginForm {
   const lines = loginFile === undefined ? [] : readText("the file of logins", loginFile).split("\n");
   const written = [...logins, ...lines.filter((line) => line !== "" && !line.startsWith("#"))];
@@ -23,27 +25,54 @@ export function readClientLogins(
     if (colon < 1) throw new ZabraError("a login has no scheme", "write it as digest:bob:secret");
     return { scheme: login.slice(0, colon), auth: login.slice(colon + 1) };
   });
-  const sasl = saslUser(properties);
-  return sasl === undefined ? { auth } : { auth, sasl };
+  const sasl = kerberos === undefined ? jaasLogin(properties) : { kerberos };
+  if (sasl.kerberos === undefined && serverPrincipal !== undefined)
+    throw new ZabraError("--server-principal needs a login by Kerberos", "add --kerberos");
+  if (sasl.kerberos === undefined) return { auth, ...sasl };
+  // The library of Kerberos knows the variable alone.
+  const krb5Config = properties.get("java.security.krb5.conf");
+  if (krb5Config !== undefined) process.env["KRB5_CONFIG"] = krb5Config;
+  return { auth, kerberos: { ...sasl.kerberos, ...serverName(properties, serverPrincipal) } };
 }
 
 /** As in Apache, a JAAS file without the client's section means a session without SASL. */
-function saslUser(properties: ClientProperties): LoginForm["sasl"] {
+function jaasLogin(properties: ClientProperties): Pick<LoginForm, "sasl"> & { kerberos?: KerberosForm } {
   const file = properties.get(jaasKey)?.replace(/^=/, "") ?? "";
-  if (file === "" || properties.get("zookeeper.sasl.client")?.toLowerCase() === "false") return undefined;
+  if (file === "" || properties.get("zookeeper.sasl.client")?.toLowerCase() === "false") return {};
   const section = properties.get("zookeeper.sasl.clientconfig") ?? "Client";
   const [entry] = readSection(file, section, properties);
-  if (entry === undefined) return undefined;
-  if (entry.kind === "kerberos")
-    throw new ZabraError(
-      `${file}, line ${entry.line}: ${section} logs in by Kerberos, which this program cannot`,
-      "use DigestLoginModule with username and password",
-    );
+  if (entry === undefined) return {};
+  const place = `${file}, line ${entry.line}: ${section}`;
+  if (entry.kind === "kerberos") return { kerberos: kerberosOf(entry, place) };
   const username = entry.options.get("username");
   const password = entry.options.get("password");
   if (username === undefined || password === undefined)
-    throw new ZabraError(`${file}, line ${entry.line}: ${section} needs username="…" and password="…"`);
-  return { username, password };
+    throw new ZabraError(`${place} needs username="…" and password="…"`);
+  return { sasl: { username, password } };
+}
+
+function kerberosOf(entry: JaasEntry, place: string): KerberosForm {
+  const login = readKrb5Login(entry, "client");
+  if (!("principal" in login)) throw new ZabraError(...login).after(`${place}: `);
+  const { principal, usesKeyTab, keyTab, ticketCache } = login;
+  const { KRB5_KTNAME: systemKeyTab = "/etc/krb5.keytab" } = process.env;
+  return {
+    ...(principal === null ? {} : { principal }),
+    ...(usesKeyTab ? { keyTab: keyTab ?? systemKeyTab } : ticketCache === null ? {} : { ticketCache }),
+  };
+}
+
+/** The principal of the servers, by the properties of `SaslServerPrincipal` and `SecurityUtils`. */
+function serverName(properties: ClientProperties, given: string | undefined): KerberosForm {
+  const service = properties.get("zookeeper.sasl.client.username");
+  const realm = properties.get("zookeeper.server.realm");
+  const isAsWritten =
+    properties.get("zookeeper.sasl.client.canonicalize.hostname")?.toLowerCase() === "false";
+  const written = given ?? properties.get("zookeeper.server.principal");
+  if (written === undefined && realm === undefined && !isAsWritten)
+    return service === undefined ? {} : { service };
+  const name = written ?? `${service ?? "zookeeper"}/_HOST`;
+  return { serverPrincipal: name.includes("@") || realm === undefined ? name : `${name}@${realm}` };
 }
 
 function readSection(

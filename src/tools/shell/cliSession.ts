@@ -1,7 +1,7 @@
 import { connect, type ConnectOptions } from "../../client/node/nodeClient.ts";
 import type { SessionState } from "../../client/clientSession.ts";
 import { sessionOf, type ZooKeeper } from "../../client/zooKeeper.ts";
-import { ConnectionLossError } from "../../client/zooKeeperErrors.ts";
+import { AuthFailedError, ConnectionLossError } from "../../client/zooKeeperErrors.ts";
 import { isError } from "../../core/thrown.ts";
 import { clearInterval, setInterval } from "../../node/realTime.ts";
 import { ZabraError } from "../../core/zabraError.ts";
@@ -103,6 +103,7 @@ export class CliSession {
       (error: unknown) => {
         if (this.#opening === opening) this.#opening = null;
         if (isError(error) && error.name === "TypeError") throw new ZabraError(error.message);
+        this.#tellCause(error);
         throw explainConnection(error, this.#options.tls !== undefined);
       },
     );
@@ -128,8 +129,18 @@ export class CliSession {
       if (!this.isAlive) this.#stopLooking();
     }, lookMs);
     look.unref();
+    void zk.closed.then(({ error }) => this.#tellCause(error, true));
     this.#stopLooking = () => clearInterval(look);
     return client;
+  }
+
+  /**
+   * A login by Kerberos has many ways to fail, which Java's client logs. A person reads the error of a first
+   * login as the result of the command.
+   */
+  #tellCause(error: unknown, isLater = false): void {
+    if (!(error instanceof AuthFailedError) || this.#options.kerberos === undefined) return;
+    if (isLater || !this.#output.isPerson) this.#output.warn(error.message);
   }
 
   #tell(state: SessionState): void {

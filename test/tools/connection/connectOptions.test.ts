@@ -48,6 +48,33 @@ describe("connectOptions", () => {
     expect(sasl).to.deep.equal({ username: "u", password: "p" });
   });
 
+  it("logs in by Kerberos as options or the JAAS file say", () => {
+    const jaas = (options: string): string =>
+      `-Djava.security.auth.login.config=${write("krb", `Client { com.sun.security.auth.module.Krb5LoginModule required ${options}; };`)}`;
+    const kerberosOf = (...words: string[]) => optionsOf(...words).kerberos;
+    expect(kerberosOf()).to.equal(undefined);
+    expect(kerberosOf("--kerberos")).to.deep.equal({});
+    expect(kerberosOf("--keytab", "k", "--principal", "app", "--server-principal", "zk/_HOST")).to.deep.equal(
+      {
+        keyTab: "k",
+        principal: "app",
+        serverPrincipal: "zk/_HOST",
+      },
+    );
+    expect(kerberosOf(jaas("useTicketCache=true"), "-Dzookeeper.sasl.client.username=zk")).to.deep.equal({
+      service: "zk",
+    });
+    expect(
+      kerberosOf(jaas('useKeyTab=true keyTab="k" principal="app"'), "-Dzookeeper.server.realm=R"),
+    ).to.deep.equal({ keyTab: "k", principal: "app", serverPrincipal: "zookeeper/_HOST@R" });
+    expect(() => kerberosOf(jaas("debug=true"))).to.throw(
+      "line 1: Client: nothing proves who this client is; add useTicketCache=true",
+    );
+    expect(() => kerberosOf("--server-principal", "zk/a")).to.throw(
+      "--server-principal needs a login by Kerberos",
+    );
+  });
+
   it("names the file that it cannot use, and shows no password", () => {
     expect(() => optionsOf("-client-configuration", join(folder, "none"))).to.throw(
       `the client configuration ${join(folder, "none")} cannot be read (ENOENT)`,

@@ -22,6 +22,8 @@ describe("takeConnectionOptions", () => {
       pem: {},
       logins: ["digest:b:c"],
       loginFile: undefined,
+      kerberos: undefined,
+      serverPrincipal: undefined,
     });
   });
 

@@ -27,6 +27,7 @@ export const roomOrder: readonly string[] = [
 
   // The client library.
   "src/node",
+  "src/node/gss",
   "src/client",
   "src/client/browser",
   "src/client/node",

@@ -1,12 +1,12 @@
 import { encodeUtf8 } from "../charsets.ts";
 import { layerBytes, noLayer, type GssMove, type GssResult } from "./gssStep.ts";
 
-/** The side of a server that logs in to another one by SASL GSSAPI, as the JDK's GssKrb5Client does it. */
+/** The side that logs in at a server by SASL GSSAPI, as the JDK's GssKrb5Client does it. */
 export class GssapiClient {
   readonly #principal: string;
   #stage: "context" | "offer" | "choice" | "over" = "context";
 
-  /** @param principal The full name of this server, which it also asks to be called. */
+  /** @param principal The full name of this side, which it also asks to be called. */
   constructor(principal: string) {
     this.#principal = principal;
   }

@@ -1,5 +1,5 @@
 import { expect } from "chai";
-import { GssThread, waitingCallsMax, type GssOutcome } from "../../../../src/shell/kerberos/gssThread.ts";
+import { GssThread, waitingCallsMax, type GssOutcome } from "../../../../src/node/gss/gssThread.ts";
 
 describe("the thread for calls of the GSSAPI", () => {
   it("fails a call whose client has left before its turn, so that the server can forget the client", async () => {

@@ -1,7 +1,7 @@
 import { createRequire } from "node:module";
 import { Worker } from "node:worker_threads";
 import { Fifo } from "../../core/fifo.ts";
-import { setImmediate } from "../../node/realTime.ts";
+import { setImmediate } from "../realTime.ts";
 import { GssLibrary, type GssReply, type GssRequest, type Koffi } from "./gssLibrary.ts";
 
 /**

@@ -4,7 +4,7 @@ export interface Koffi {
   struct(name: string, members: Readonly<Record<string, string>>): unknown;
 }
 
-/** By whose name this server accepts or begins logins, and the files that prove it. */
+/** By whose name this process accepts or begins logins, and the files that prove it. */
 export interface GssIdentity {
   readonly use: "accept" | "initiate";
   /** A principal, or null for that of the ticket cache. */
@@ -13,7 +13,12 @@ export interface GssIdentity {
   readonly keyTab: string | null;
   /** Where the tickets of an initiator are. An acceptor has none. */
   readonly ticketCache: string | null;
+  /** True for a client of ZooKeeper. */
+  readonly isClient?: boolean;
 }
+
+/** The other end: its principal as it is written, or a service on a host, whose realm krb5.conf tells. */
+export type GssTarget = string | { readonly service: string; readonly host: string };
 
 /** A call, with the number of the login that it belongs to. */
 export type GssRequest =
@@ -29,8 +34,7 @@ export type GssRequest =
       readonly call: "initiate";
       readonly login: number;
       readonly identity: GssIdentity;
-      /** The other end's full principal. */
-      readonly target: string;
+      readonly target: GssTarget;
       readonly bytes: Uint8Array;
     }
   | { readonly call: "wrap" | "unwrap"; readonly login: number; readonly bytes: Uint8Array }
@@ -244,7 +248,7 @@ export class GssLibrary {
   #initiate(
     id: number,
     identity: GssIdentity,
-    target: string,
+    target: GssTarget,
     token: Uint8Array,
   ): { bytes: Uint8Array; name: string | null } {
     const context = this.#context(id);
@@ -272,7 +276,7 @@ export class GssLibrary {
     const bytes = this.#take(answer);
     this.#call("releaseName", [0], name);
     this.#check(major, minor);
-    return { bytes, name: (major & 1) === 1 ? null : target };
+    return { bytes, name: (major & 1) === 1 ? null : typeof target === "string" ? target : target.host };
   }
 
   /** Signs bytes for the other end. */
@@ -319,11 +323,16 @@ export class GssLibrary {
     return this.#identities.get(key)?.[0];
   }
 
-  /** A principal as it is written, without a look at the DNS (GSS_KRB5_NT_PRINCIPAL_NAME). */
-  #name(principal: string): Slot {
+  /**
+   * A principal as it is written, without a look at the DNS (GSS_KRB5_NT_PRINCIPAL_NAME), or a service
+   * (GSS_C_NT_HOSTBASED_SERVICE).
+   */
+  #name(who: GssTarget): Slot {
     const [minor, name]: [Slot, Slot] = [[0], [null]];
-    const type = this.#oid("2a864886f71201020201");
-    this.#check(this.#call("importName", minor, this.#buffer(Buffer.from(principal)), type, name), minor);
+    const isWritten = typeof who === "string";
+    const type = this.#oid(isWritten ? "2a864886f71201020201" : "2a864886f71201020104");
+    const text = Buffer.from(isWritten ? who : `${who.service}@${who.host}`);
+    this.#check(this.#call("importName", minor, this.#buffer(text), type, name), minor);
     return name;
   }
 

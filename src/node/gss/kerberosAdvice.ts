@@ -6,12 +6,31 @@ export interface KeyOwner {
   readonly principal: string | null;
   /** Null for the key tab of the system, or if there is only a ticket cache. */
   readonly keyTab: string | null;
+  /** True for a client, which has other ways out than a server. */
+  readonly isClient?: boolean;
+}
+
+const expired = /ticket expired|credentials?.* expired/i;
+const kdcAway = /cannot (contact|find) (any )?kdc/i;
+
+/** Tells whether words of the library mean that a ticket has ended. */
+export function hasExpired(reason: string): boolean {
+  return expired.test(reason);
+}
+
+/** Tells whether words of the library mean that no KDC answers. */
+export function isKdcAway(reason: string): boolean {
+  return kdcAway.test(reason);
 }
 
 /** What to do about words of the library, which names causes alone. */
 const advice: readonly (readonly [RegExp, (own: KeyOwner) => string])[] = [
   [/clock skew|ticket not yet valid/i, () => "set the clocks of both machines and of the KDC"],
-  [/ticket expired|credentials.* expired/i, () => "the other end needs a new ticket (kinit)"],
+  [
+    expired,
+    ({ isClient }) =>
+      isClient === true ? "get a new ticket: kinit" : "the other end needs a new ticket (kinit)",
+  ],
   [
     /cannot find key .* kvno|cannot decrypt ticket|key version|preauthentication failed/i,
     (own) => `its key has changed at the KDC; add the present one to the key tab: ${ktadd(own)}`,
@@ -27,22 +46,37 @@ const advice: readonly (readonly [RegExp, (own: KeyOwner) => string])[] = [
       "give the principals keys of another type at the KDC (aes256-cts, aes128-cts), or allow this one in krb5.conf " +
       "(permitted_enctypes, allow_weak_crypto)",
   ],
-  [/cannot (contact|find) (any )?kdc/i, () => "see that it runs, and that krb5.conf names it"],
-  [/not found in kerberos database/i, () => "add it to the KDC, or correct the host in server.N"],
+  [kdcAway, () => "see that it runs, and that krb5.conf names it"],
+  [
+    /server \S+ not found in kerberos database/i,
+    ({ isClient }) =>
+      isClient === true
+        ? "call the server by the host in its principal, or name that principal"
+        : "add it to the KDC, or correct the host in server.N",
+  ],
+  [/not found in kerberos database/i, () => "add it to the KDC, or correct the principal"],
   [
     /key table file .* not found|permission denied/i,
     (own) => `correct its path or its permissions, or write it: ${ktadd(own)}`,
   ],
   [/is a replay/i, () => "a token counts once: the other end must make a new one for each login"],
-  [/no credentials cache found|credentials cache file .* not found/i, () => "get a ticket: kinit"],
+  [
+    /no credentials cache found|no kerberos credentials|credentials cache file .* not found/i,
+    (own) =>
+      own.isClient === true && own.keyTab !== null
+        ? `the key tab has no key of ${own.principal}; klist -k ${own.keyTab} lists what it has`
+        : "get a ticket: kinit",
+  ],
 ];
 
-/** Takes the general part off the library's words, and says what to do. `own` is this server. */
+/** Takes the general part off the library's words, and says what to do. `own` is who made the call. */
 export function kerberosAdvice(reason: string, own: KeyOwner): Words {
-  const cause = reason.replace(
-    /^(Unspecified GSS failure\. {2}Minor code may provide more information|No credentials were supplied, or the credentials were unavailable or inaccessible): (?=.)/,
-    "",
-  );
+  const cause = reason
+    .replace(
+      /^(Unspecified GSS failure\. {2}Minor code may provide more information|No credentials were supplied, or the credentials were unavailable or inaccessible): (?=.)/,
+      "",
+    )
+    .replace(/: Success$/, "");
   const [, asked, tried] =
     /ticket for (\S+) using keytab key for (\S+)$/.exec(cause) ??
     swapped(/key for (\S+) kvno \d+ in keytab \(request ticket server (\S+)\)$/.exec(cause)) ??

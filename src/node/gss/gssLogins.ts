@@ -1,10 +1,10 @@
 import { randomUUID } from "node:crypto";
 import type { GssResult, GssStep } from "../../core/auth/sasl/gssStep.ts";
 import type { Krb5Login } from "../../core/auth/sasl/krb5LoginModule.ts";
-import { steadyMs } from "../../node/realTime.ts";
-import { ZabraError } from "../../core/zabraError.ts";
+import { steadyMs } from "../realTime.ts";
+import { ZabraError, type Words } from "../../core/zabraError.ts";
 import { kerberosAdvice } from "./kerberosAdvice.ts";
-import type { GssIdentity, GssReply, GssRequest } from "./gssLibrary.ts";
+import type { GssIdentity, GssReply, GssRequest, GssTarget } from "./gssLibrary.ts";
 import { GssThread, type GssOutcome } from "./gssThread.ts";
 
 const install = {
@@ -17,6 +17,12 @@ const install = {
     "install it: apt-get install libgssapi-krb5-2 (Debian, Ubuntu), or dnf install krb5-libs (Red Hat, Fedora)",
   ],
 };
+
+/** Says what is missing for any call, and how to install it. `reason` has the words of the system, if any. */
+export function installWords(missing: keyof typeof install, reason: string): Words {
+  const [needs, advice] = install[missing];
+  return [needs, reason === "" ? advice : `${advice}: ${reason}`];
+}
 
 /** One side of logins by Kerberos: those that this server checks, or those that it begins. */
 export class GssLogins {
@@ -100,10 +106,10 @@ export class GssLogin {
   readonly #thread: GssThread;
   readonly #number: number;
   readonly #identity: GssIdentity;
-  readonly #target: string;
+  readonly #target: GssTarget;
   #isOver = false;
 
-  constructor(thread: GssThread, number: number, identity: GssIdentity, target: string) {
+  constructor(thread: GssThread, number: number, identity: GssIdentity, target: GssTarget) {
     this.#thread = thread;
     this.#number = number;
     this.#identity = identity;
@@ -145,10 +151,7 @@ async function ask(thread: GssThread, request: GssRequest, login: Krb5Login): Pr
   const source = login.usesKeyTab
     ? `the key tab ${login.keyTab ?? "of the system"}`
     : `the ticket cache ${login.ticketCache ?? "of the system"}`;
-  if (missing !== undefined) {
-    const [needs, advice] = install[missing];
-    throw new ZabraError(needs, reason === "" ? advice : `${advice}: ${reason}`);
-  }
+  if (missing !== undefined) throw new ZabraError(...installWords(missing, reason));
   const who = `cannot log in by Kerberos as ${login.principal ?? "anybody"} with ${source}: `;
   throw new ZabraError(...kerberosAdvice(reason, login)).after(who);
 }

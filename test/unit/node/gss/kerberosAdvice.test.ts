@@ -1,5 +1,5 @@
 import { expect } from "chai";
-import { kerberosAdvice } from "../../../../src/shell/kerberos/kerberosAdvice.ts";
+import { kerberosAdvice } from "../../../../src/node/gss/kerberosAdvice.ts";
 
 const general = "Unspecified GSS failure.  Minor code may provide more information: ";
 const decrypt = (asked: string): string =>

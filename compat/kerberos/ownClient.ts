@@ -1,0 +1,158 @@
+import { deepStrictEqual, match, ok, rejects } from "node:assert/strict";
+import { execFile } from "node:child_process";
+import { createRequire } from "node:module";
+import { join } from "node:path";
+import { fileURLToPath } from "node:url";
+import type { ConnectOptions, ZooKeeper } from "../../src/client/node/nodeClient.ts";
+import { freePort } from "../../test/support/freePorts.ts";
+import { FaultyProxy } from "../client-library/faultyProxy.ts";
+import { pause } from "../ensemble/members.ts";
+import { realmName, type Realm } from "./realm.ts";
+
+/* Logins of the built client library and of `zabra shell`. */
+
+const program = fileURLToPath(new URL("../../dist/bin/zabra.js", import.meta.url));
+const { connect }: typeof import("../../src/client/node/nodeClient.ts") = createRequire(import.meta.url)(
+  "../../dist/package/client.js",
+);
+
+/** What the checks work with. The servers are `zookeeper/localhost`. */
+export interface Setting {
+  readonly realm: Realm;
+  /** Has the keys of `app`. */
+  readonly keyTab: string;
+  /** Has the section `App`. */
+  readonly jaas: string;
+  /** A krb5.conf whose KDC says nothing. */
+  readonly silentConfig: string;
+}
+
+const user = `app@${realmName}`;
+
+async function nameOf(zk: ZooKeeper): Promise<string | undefined> {
+  return (await zk.whoAmI()).find(({ scheme }) => scheme === "sasl")?.id;
+}
+
+/** Runs something with variables that the library of Kerberos reads. */
+async function withVariables(variables: Record<string, string>, run: () => Promise<void>): Promise<void> {
+  const before = { ...process.env };
+  Object.assign(process.env, variables);
+  try {
+    await run();
+  } finally {
+    for (const name of Object.keys(variables))
+      if (before[name] === undefined) delete process.env[name];
+      else process.env[name] = before[name];
+  }
+}
+
+function shell(words: readonly string[], variables: Record<string, string>): Promise<string> {
+  const options = { env: { ...process.env, ...variables }, timeout: 60_000 };
+  return new Promise((resolve) =>
+    execFile(process.execPath, [program, "shell", ...words], options, (error, stdout, stderr) =>
+      resolve(`${stdout}${stderr}exit code ${error?.code ?? 0}`),
+    ),
+  );
+}
+
+/** Throws unless each way to name a principal gives its id, in the library and in the shell. */
+export async function eachWayLogsIn({ realm, keyTab, jaas }: Setting, port: number): Promise<void> {
+  const ticketCache = realm.ticket("app", keyTab);
+  const server = `localhost:${port}`;
+  const ways: readonly (readonly [string, NonNullable<ConnectOptions["kerberos"]>])[] = [
+    [server, true],
+    [server, { ticketCache }],
+    [server, { principal: "app", keyTab }],
+    [server, { principal: user, keyTab, serverPrincipal: `zookeeper/_HOST@${realmName}` }],
+    [`127.0.0.1:${port}`, { serverPrincipal: "zookeeper/localhost" }],
+  ];
+  await withVariables({ KRB5_CONFIG: realm.config, KRB5CCNAME: ticketCache }, async () => {
+    for (const [address, kerberos] of ways) {
+      await using zk = await connect(address, { kerberos });
+      deepStrictEqual(await nameOf(zk), user, JSON.stringify(kerberos));
+    }
+    const many = await Promise.all(Array.from({ length: 20 }, () => connect(server, { kerberos: true })));
+    deepStrictEqual(new Set(await Promise.all(many.map(nameOf))), new Set([user]));
+    await Promise.all(many.map((zk) => zk.close()));
+  });
+  const properties = [
+    `-Djava.security.auth.login.config=${jaas}`,
+    `-Djava.security.krb5.conf=${realm.config}`,
+  ];
+  const none = { KRB5_CONFIG: "/none", KRB5CCNAME: join(realm.folder, "none") };
+  for (const [words, variables] of [
+    [["--kerberos"], { KRB5_CONFIG: realm.config, KRB5CCNAME: ticketCache }],
+    [["--principal", "app", "--keytab", keyTab], { ...none, KRB5_CONFIG: realm.config }],
+    [[...properties, "-Dzookeeper.sasl.clientconfig=App"], none],
+  ] as const)
+    match(
+      await shell(["--server", server, ...words, "whoami"], variables),
+      /^sasl: app@\S+\n[^]*exit code 0/m,
+    );
+}
+
+/** Throws unless a session whose tickets have ended waits for a KDC that is away, and then logs in again. */
+export async function outlastsTheKdc({ realm }: Setting, port: number): Promise<void> {
+  const lifeSeconds = 2;
+  realm.add("brief", "-maxlife", `${lifeSeconds} seconds`);
+  const keyTab = realm.keyTab("brief.keytab", ["brief"]);
+  const kerberos = { principal: "brief", keyTab, serverPrincipal: "zookeeper/localhost" };
+  const away = realm.configWith("away.conf", `127.0.0.1:${await freePort()}`);
+  const proxy = await FaultyProxy.open(port);
+  await withVariables({ KRB5_CONFIG: realm.config }, async () => {
+    await using zk = await connect(proxy.connectString, { kerberos });
+    await zk.create("/brief", "", { mode: "ephemeral", acl: "creator" });
+    await pause(1000 * lifeSeconds + 200);
+    await withVariables({ KRB5_CONFIG: away }, async () => {
+      proxy.cut();
+      deepStrictEqual((await Promise.race([zk.closed, pause(1000)]))?.error, undefined);
+      deepStrictEqual(zk.session.state, "connecting");
+    });
+    await zk.get("/brief");
+    deepStrictEqual(await nameOf(zk), `brief@${realmName}`);
+  }).finally(() => proxy.close());
+}
+
+/** Throws unless each failure is an `AuthFailedError` with its cause. The server at `plainPort` has no SASL. */
+export async function failuresAreNamed(setting: Setting, port: number, plainPort: number): Promise<void> {
+  const { realm, keyTab, silentConfig } = setting;
+  const none = join(realm.folder, "none");
+  const refused = (options: ConnectOptions, message: RegExp, server = `localhost:${port}`): Promise<void> =>
+    rejects(connect(server, options), { name: "AuthFailedError", message });
+  const app = { principal: "app", keyTab };
+  await withVariables({ KRB5_CONFIG: realm.config, KRB5CCNAME: none }, async () => {
+    await refused({ kerberos: true }, /No Kerberos credentials available.*; get a ticket: kinit$/);
+    await refused({ kerberos: { ...app, keyTab: none } }, /the key tab \S+none cannot be read \(ENOENT\)/);
+    await refused(
+      { kerberos: { ...app, principal: "nobody" } },
+      /the key tab has no key of nobody; klist -k/,
+    );
+    const address = `127.0.0.1:${port}`;
+    await refused({ kerberos: app }, /zookeeper\/127.0.0.1@\S+ not found.*; call the server by/, address);
+    await refused(
+      { kerberos: { ...app, serverPrincipal: "zookeeper/elsewhere" } },
+      /the server refuses app@/,
+    );
+    await refused({ kerberos: app }, /does not log in clients by SASL/, `localhost:${plainPort}`);
+    const told = await shell(["--server", `localhost:${port}`, "--kerberos", "ls", "/"], {});
+    match(
+      told,
+      /cannot log in by Kerberos at localhost: .*; get a ticket: kinit\n.*AuthFailed\nexit code 1$/,
+    );
+  });
+  // In a process of its own, which has to end although its thread waits.
+  const words = [
+    "--server",
+    `localhost:${port}`,
+    "--timeout",
+    "2000",
+    "--principal",
+    "app",
+    "--keytab",
+    keyTab,
+  ];
+  const sinceMs = performance.now();
+  const told = await shell([...words, "ls", "/"], { KRB5_CONFIG: silentConfig });
+  match(told, /Cannot contact any KDC within 1000 ms; see that it runs[^]*\nexit code 1$/);
+  ok(performance.now() - sinceMs < 8000, "the shell waits for the KDC");
+}

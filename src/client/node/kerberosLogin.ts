@@ -1,0 +1,95 @@
+import { createHash } from "node:crypto";
+import { accessSync, constants } from "node:fs";
+import { GssapiClient } from "../../core/auth/sasl/gssapiClient.ts";
+import type { GssResult } from "../../core/auth/sasl/gssStep.ts";
+import { errorCode } from "../../core/thrown.ts";
+import type { GssIdentity, GssTarget } from "../../node/gss/gssLibrary.ts";
+import { GssLogin, installWords } from "../../node/gss/gssLogins.ts";
+import { GssThread } from "../../node/gss/gssThread.ts";
+import { hasExpired, isKdcAway, kerberosAdvice } from "../../node/gss/kerberosAdvice.ts";
+import { clearTimeout, setTimeout } from "../../node/realTime.ts";
+import type { KerberosForm, SaslExchange } from "../clientWorld.ts";
+import { AuthFailedError } from "../zooKeeperErrors.ts";
+
+/** All sessions of the process share it. It keeps no process alive while it has nothing to do. */
+const thread = new GssThread({});
+let lastNumber = 0;
+
+/**
+ * Logs in by SASL GSSAPI (RFC 4752). Rejects with an `AuthFailedError` that names the cause. A session that
+ * has logged in before outlasts a KDC that is away: then the error is another one, and the session tries again.
+ */
+export async function kerberosLogin(form: KerberosForm, exchange: SaslExchange): Promise<void> {
+  const identity = identityOf(form);
+  const fail = (reason: string): Error => {
+    const message = `cannot log in by Kerberos at ${exchange.host}: ${reason}`;
+    return isKdcAway(reason) && !exchange.isFirst ? new Error(message) : new AuthFailedError("", message);
+  };
+  const inTime = <T>(call: Promise<T>): Promise<T> =>
+    new Promise((resolve, reject) => {
+      const silence = `Cannot contact any KDC within ${Math.round(exchange.patienceMs)} ms`;
+      const late = (): void => reject(fail(kerberosAdvice(silence, identity).join("; ")));
+      const timer = setTimeout(late, exchange.patienceMs);
+      call.then(resolve, reject).finally(() => clearTimeout(timer));
+    });
+  const principal = await inTime(principalOf(identity, fail));
+  const login = new GssLogin(thread, ++lastNumber, identity, targetOf(form, exchange.host));
+  const client = new GssapiClient(principal);
+  try {
+    for (let move = client.take(new Uint8Array(0)); ;) {
+      if (move.kind === "failure") throw fail(move.reason);
+      if (move.kind === "call") {
+        const { step } = move;
+        move = client.done(await inTime(new Promise<GssResult>((done) => login.step(step, done))));
+        continue;
+      }
+      const token = await exchange.send(move.token ?? new Uint8Array(0)).catch((error: unknown) => {
+        if (!(error instanceof AuthFailedError)) throw error;
+        // The server's key may have changed, so the next session asks for new tickets.
+        if (identity.keyTab !== null) thread.run({ call: "forget", identity }, () => undefined);
+        throw fail(`the server refuses ${principal}; its log says why`);
+      });
+      if (move.user !== null) return;
+      if (token === null) throw fail("the server does not log in clients by SASL; leave out Kerberos");
+      move = client.take(token);
+    }
+  } finally {
+    login.end();
+  }
+}
+
+function identityOf({ principal, keyTab, ticketCache }: KerberosForm): GssIdentity {
+  const own = { use: "initiate", principal: principal ?? null, isClient: true } as const;
+  if (keyTab === undefined) return { ...own, keyTab: null, ticketCache: ticketCache ?? null };
+  // Sessions with the same keys share their tickets, which never touch those of the user.
+  const name = createHash("sha256").update(`${principal}\0${keyTab}`).digest("hex");
+  return { ...own, keyTab, ticketCache: `MEMORY:${name}` };
+}
+
+function targetOf({ service = "zookeeper", serverPrincipal }: KerberosForm, host: string): GssTarget {
+  return serverPrincipal?.replaceAll("_HOST", () => host.toLowerCase()) ?? { service, host };
+}
+
+/** Finds or gets the tickets, and resolves with the full name of their owner. */
+async function principalOf(identity: GssIdentity, fail: (reason: string) => Error): Promise<string> {
+  const { keyTab } = identity;
+  try {
+    // The library would only say that it has no tickets.
+    if (keyTab !== null) accessSync(keyTab.replace(/^FILE:/, ""), constants.R_OK);
+  } catch (error) {
+    throw fail(
+      `the key tab ${keyTab} cannot be read (${errorCode(error)}); correct its path or its permissions`,
+    );
+  }
+  let outcome = await thread.ask({ call: "acquire", identity });
+  if (!outcome.ok && keyTab !== null && hasExpired(outcome.reason)) {
+    // While it has old tickets, the library hides why it gets no new ones, and waits 30 s for its next try.
+    await thread.ask({ call: "forget", identity });
+    outcome = await thread.ask({ call: "acquire", identity });
+  }
+  if (outcome.ok) return outcome.reply.name ?? "";
+  const { missing, reason } = outcome;
+  throw fail(
+    (missing === undefined ? kerberosAdvice(reason, identity) : installWords(missing, reason)).join("; "),
+  );
+}
