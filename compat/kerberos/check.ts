@@ -14,7 +14,7 @@ import { pause, Place } from "../ensemble/members.ts";
 import { Launched, type LaunchOptions } from "../folders/launched.ts";
 import { Realm, realmName } from "./realm.ts";
 import { loginsLeaveNothing } from "./growth.ts";
-import { eachWayLogsIn, failuresAreNamed, outlastsTheKdc } from "./ownClient.ts";
+import { consoleLogsIn, eachWayLogsIn, failuresAreNamed, outlastsTheKdc } from "./ownClient.ts";
 import { loginsDoNotDelay } from "./silentKdc.ts";
 import { newKeyIsFound, ticketsAreRenewed } from "./tickets.ts";
 
@@ -294,8 +294,8 @@ await check("a silent KDC does not delay writes and heartbeats", () =>
 
 const setting = { realm, keyTab: keyTabs.app, jaas, silentConfig };
 for (const kind of ["zabra", "apache"])
-  await check(`own client: the library and the shell log in at ${kind}`, () =>
-    withServer(kind, {}, ({ port }) => eachWayLogsIn(setting, port)),
+  await check(`own client: the library, the shell and the console log in at ${kind}`, () =>
+    withServer(kind, {}, ({ port }) => eachWayLogsIn(setting, port).then(() => consoleLogsIn(setting, port))),
   );
 
 await check("own client: a session outlasts its tickets, and a KDC that is away", () =>

@@ -6,6 +6,7 @@ import { fileURLToPath } from "node:url";
 import type { ConnectOptions, ZooKeeper } from "../../src/client/node/nodeClient.ts";
 import { freePort } from "../../test/support/freePorts.ts";
 import { FaultyProxy } from "../client-library/faultyProxy.ts";
+import { RunningProgram } from "../console/runningProgram.ts";
 import { pause } from "../ensemble/members.ts";
 import { realmName, type Realm } from "./realm.ts";
 
@@ -91,6 +92,20 @@ export async function eachWayLogsIn({ realm, keyTab, jaas }: Setting, port: numb
     );
 }
 
+/** Throws unless a page of `zabra console` has the principal of the command line. */
+export async function consoleLogsIn({ realm, keyTab }: Setting, port: number): Promise<void> {
+  const words = [program, "console", `localhost:${port}`, "--principal", "app", "--keytab", keyTab];
+  const running = new RunningProgram([process.execPath, ...words], { KRB5_CONFIG: realm.config });
+  try {
+    const address = (await running.firstLine).replace("console: http", "ws");
+    ok(address !== "", running.stderr);
+    await using zk = await connect(`${address}zk`);
+    deepStrictEqual(await nameOf(zk), user);
+  } finally {
+    await running.stop();
+  }
+}
+
 /** Throws unless a session whose tickets have ended waits for a KDC that is away, and then logs in again. */
 export async function outlastsTheKdc({ realm }: Setting, port: number): Promise<void> {
   const lifeSeconds = 2;
@@ -113,7 +128,7 @@ export async function outlastsTheKdc({ realm }: Setting, port: number): Promise<
   }).finally(() => proxy.close());
 }
 
-/** Throws unless each failure is an `AuthFailedError` with its cause. The server at `plainPort` has no SASL. */
+/** Throws unless each failure names its cause. The server at `plainPort` has no SASL. */
 export async function failuresAreNamed(setting: Setting, port: number, plainPort: number): Promise<void> {
   const { realm, keyTab, silentConfig } = setting;
   const none = join(realm.folder, "none");
@@ -134,6 +149,15 @@ export async function failuresAreNamed(setting: Setting, port: number, plainPort
       /the server refuses app@/,
     );
     await refused({ kerberos: app }, /does not log in clients by SASL/, `localhost:${plainPort}`);
+    const away = realm.configWith("away.conf", `127.0.0.1:${await freePort()}`);
+    const kerberos = { principal: "app/host", keyTab };
+    // `keepSession` tries again after an error of this class.
+    await withVariables({ KRB5_CONFIG: away }, () =>
+      rejects(connect(`localhost:${port}`, { kerberos }), {
+        name: "ConnectionLossError",
+        message: /Cannot contact any KDC.*; see that it runs/,
+      }),
+    );
     const told = await shell(["--server", `localhost:${port}`, "--kerberos", "ls", "/"], {});
     match(
       told,

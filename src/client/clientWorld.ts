@@ -62,8 +62,8 @@ export interface KerberosForm {
 export interface LoginPlace {
   /** The server's host, as the connect string has it. */
   readonly host: string;
-  /** True until the session has logged in once. */
-  readonly isFirst: boolean;
+  /** Hears that the login fails because no KDC answers. */
+  readonly onKdcAway?: (reason: string) => void;
   /** How long a KDC may take, in ms. */
   readonly patienceMs: number;
 }

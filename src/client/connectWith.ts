@@ -62,15 +62,15 @@ export async function connectWith(
     (path) => shownPath(path, chroot),
   );
   let isFirst = true;
+  // A session that is at work waits for the KDC. A new one says at once what is wrong.
+  const onKdcAway = (why: string): void => {
+    if (isFirst) session.abandon(noServer(connectString, why));
+  };
   const session: ClientSession = new ClientSession(world, options, {
     async enter(ask, sinceZxid, { host }) {
       // What is left of the timeout is for telling why.
-      await logIn(
-        world,
-        ask,
-        { ...form, auth: identities },
-        { host, isFirst, patienceMs: sessionTimeoutMs / 2 },
-      );
+      const place = { host, patienceMs: sessionTimeoutMs / 2, onKdcAway };
+      await logIn(world, ask, { ...form, auth: identities }, place);
       isFirst = false;
       await watches.renew(ask, sinceZxid);
     },
@@ -81,6 +81,10 @@ export async function connectWith(
   return new ZooKeeper({ session, watches, chroot, identities });
 }
 
+function noServer(connectString: string, why: string): ConnectionLossError {
+  return new ConnectionLossError("", `no server of ${connectString} lets the client in: ${why}`);
+}
+
 /** Resolves when a server has let the session in. Ends it if that takes too long. */
 async function opened(
   world: ClientWorld,
@@ -89,8 +93,7 @@ async function opened(
   sessionTimeoutMs: number,
   given: AbortSignal | undefined,
 ): Promise<void> {
-  const giveUp = (why: string): void =>
-    session.abandon(new ConnectionLossError("", `no server of ${connectString} lets the client in: ${why}`));
+  const giveUp = (why: string): void => session.abandon(noServer(connectString, why));
   const fail = (): void => giveUp(session.lastReasons);
   const cancel = afterReading(world, Math.max(welcomeMsMin, sessionTimeoutMs), fail);
   void session.hopeless.then(fail);

@@ -16,14 +16,16 @@ const thread = new GssThread({});
 let lastNumber = 0;
 
 /**
- * Logs in by SASL GSSAPI (RFC 4752). Rejects with an `AuthFailedError` that names the cause. A session that
- * has logged in before outlasts a KDC that is away: then the error is another one, and the session tries again.
+ * Logs in by SASL GSSAPI (RFC 4752). Rejects with an `AuthFailedError` that names the cause, or with
+ * another error if no KDC answers: that may pass.
  */
 export async function kerberosLogin(form: KerberosForm, exchange: SaslExchange): Promise<void> {
   const identity = identityOf(form);
   const fail = (reason: string): Error => {
     const message = `cannot log in by Kerberos at ${exchange.host}: ${reason}`;
-    return isKdcAway(reason) && !exchange.isFirst ? new Error(message) : new AuthFailedError("", message);
+    if (!isKdcAway(reason)) return new AuthFailedError("", message);
+    exchange.onKdcAway?.(message);
+    return new Error(message);
   };
   const inTime = <T>(call: Promise<T>): Promise<T> =>
     new Promise((resolve, reject) => {

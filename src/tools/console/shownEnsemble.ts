@@ -72,12 +72,13 @@ export class ShownEnsemble implements RelayTarget {
 
   /** What its page knows of it. */
   get place(): Omit<GatewayPlace, "ensembles"> {
-    const { auth = [], sasl } = this.#options;
+    const { auth = [], sasl, kerberos } = this.#options;
     // Only of the scheme digest is it known which part is no secret.
     const logins = auth.map(({ scheme, auth: text }) =>
       scheme === "digest" && String(text).includes(":") ? `digest:${String(text).split(":")[0]}` : scheme,
     );
     if (sasl !== undefined) logins.push(`sasl:${sasl.username}`);
+    if (typeof kerberos === "object") logins.push(`sasl:${kerberos.principal ?? "the tickets of kinit"}`);
     return { name: this.name, chroot: this.#parts.chroot, session: this.#session, logins };
   }
 
@@ -151,8 +152,9 @@ export class ShownEnsemble implements RelayTarget {
     return [...servers.slice(first), ...servers.slice(0, first)].toSorted((a, b) => rank(a) - rank(b));
   }
 
-  logIn(ask: Ask): Promise<void> {
-    return logIn(this.world, ask, this.#options);
+  logIn(ask: Ask, { host }: ServerAddress): Promise<void> {
+    const place = { host, patienceMs: this.#session.sessionTimeoutMs / 2 };
+    return logIn(this.world, ask, this.#options, place);
   }
 
   tried(refusal: string | null): void {
