@@ -54,7 +54,7 @@ export interface KerberosForm {
   readonly ticketCache?: string;
   /** First part of the servers' principals, `zookeeper` by default. krb5.conf decides on host and realm. */
   readonly service?: string;
-  /** The servers' whole principal, in place of `service`. `_HOST` stands for the host in the connect string. */
+  /** The servers' principal, in place of `service`. `_HOST` stands for the host in the connect string. */
   readonly serverPrincipal?: string;
 }
 

@@ -13,8 +13,7 @@ export const nodeWorld: Omit<ClientWorld, "open"> = {
   nowMs: steadyMs,
   randomBytes,
   digests: nodeHashFunctions,
-  logInByKerberos: async (form, exchange) =>
-    (await import("./kerberosLogin.ts")).kerberosLogin(form, exchange),
+  logInByKerberos: async (form, exchange) => (await import("./gssapiLogin.ts")).gssapiLogin(form, exchange),
 };
 
 /** Returns a link over a stream. `explain` makes the reason of its end from an error of the stream. */

@@ -68,6 +68,6 @@ export interface LeaderLink {
   ): void;
   /** Asks whether the session is alive. The answer goes to `Connects.revalidated`. */
   revalidate(sessionId: bigint, timeoutMs: number): void;
-  /** The last proposal that has come. Null on an observer, which hears of a transaction when it is committed. */
+  /** The last proposal that has come. Null on an observer, which hears of commits alone. */
   readonly lastProposedZxid: bigint | null;
 }

@@ -16,8 +16,8 @@ export interface ServerInside {
 }
 
 /**
- * What a test server (src/testing) or `zabra ensemble` (../breaking) puts between one server and the world. No
- * key or option of `startServer` can set any of it, and a server without it checks for it once, at its start.
+ * What a test server (src/testing) or `zabra ensemble` (../breaking) puts between one server and the world.
+ * No key or option of `startServer` can set any of it. A server without it checks for it once, at its start.
  */
 export interface TestSeams {
   /** The clock of everything but the core. */

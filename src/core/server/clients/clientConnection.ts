@@ -113,8 +113,8 @@ export class ClientConnection implements Watcher, Expiring {
   hasLeft = false;
   session: Session<ClientConnection> | null = null;
   /**
-   * On a learner, which transactions of the session may come from its earlier connections: none, those up to a
-   * zxid, any until the first write, or any until the leader answers a sync.
+   * On a learner, which transactions of the session may come from its earlier connections: none, those up
+   * to a zxid, any until the first write, or any until the leader answers a sync.
    */
   earlierWrites: null | bigint | "unknown" | "asked" = null;
   /** 0 before the handshake. */

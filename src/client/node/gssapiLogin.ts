@@ -19,7 +19,7 @@ let lastNumber = 0;
  * Logs in by SASL GSSAPI (RFC 4752). Rejects with an `AuthFailedError` that names the cause, or with
  * another error if no KDC answers: that may pass.
  */
-export async function kerberosLogin(form: KerberosForm, exchange: SaslExchange): Promise<void> {
+export async function gssapiLogin(form: KerberosForm, exchange: SaslExchange): Promise<void> {
   const identity = identityOf(form);
   const fail = (reason: string): Error => {
     const message = `cannot log in by Kerberos at ${exchange.host}: ${reason}`;
