@@ -3,7 +3,7 @@
 # ours and Apache's server in turns, folders of older versions of Apache's, many seeds of the simulated disk, every
 # client suite against both servers, every package manager, every mutant, and the differential fuzzer for DIFF_MINUTES
 # (60) on each of DIFF_SEEDS (three known ones and a fresh one). Arguments choose parts: fuzz kill folders older disk
-# suites simulate matrix ensemble three mutants difference packages engines kubernetes observe. SHARE (100) is the percentage of the loops' seconds,
+# suites simulate matrix ensemble three mutants difference packages engines kubernetes observe console. SHARE (100) is the percentage of the loops' seconds,
 # frames and seeds that are run: whole it takes a night, with SHARE=25 and DIFF_MINUTES=5 some two hours. What no clock
 # of a server or a client decides (fuzzers, simulator, mutants) runs in a second lane beside the rest, at a lower
 # priority. Ends with "N passed, N failed" over all parts.
@@ -72,6 +72,8 @@ for name in compose debianPackage release; do
 done
 wanted observe && .ci/tools nft=nftables
 wanted observe && part npx tsx compat/observe/check.ts
+wanted console && .ci/tools chromium=chromium
+wanted console && part env LARGE=1 npx tsx compat/console/check.ts "large chores"
 wanted packages && part npm run --silent compat:managers
 wanted kill && part npm run --silent loop:kill -- --seconds "$(share 600)"
 wanted folders && part npm run --silent loop:folders -- --seconds "$(share 600)"

@@ -153,7 +153,7 @@ export const treeScenarios: readonly Scenario[] = [
       const names = ["a b", "a  b", "a b ", "a\u00a0b"];
       for (const name of names) await zk.create(`/alike/${name}`, "", { parents: true });
       await visit(stage, "tree/alike/a%20b");
-      const rows = page.getByRole("treeitem", { name: /^a/ });
+      const rows = page.getByRole("treeitem", { name: /^(alike|a.*b)/ });
       const seen = await until(
         () => rows.allInnerTexts(),
         (texts) => texts.length > names.length,
