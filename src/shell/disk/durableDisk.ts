@@ -5,6 +5,7 @@ import { nodeFileSystem } from "./nodeFileSystem.ts";
 /* Parts that only a server with data folders needs. `runServer` loads them for such a server. */
 
 export { nodeFileSystem as fileSystem } from "./nodeFileSystem.ts";
+export { Autopurge } from "./autopurge.ts";
 export { openStorage } from "./openStorage.ts";
 export { freeBytes, fullVolumeAdvice, volumeAdvice } from "./fullVolume.ts";
 export { OpenLogs } from "./syncTimes.ts";

@@ -14,7 +14,7 @@ import type { TurnEnd } from "../running/turnEnd.ts";
 import { steadyMs } from "../../node/realTime.ts";
 import type { ServerClock } from "../time/serverClock.ts";
 import type { Machines, ServerContext } from "../running/serverContext.ts";
-import { Autopurge } from "./autopurge.ts";
+import type { Autopurge } from "./autopurge.ts";
 import type { HeldLock } from "./durableDisk.ts";
 import { DueSnapshots, type SnapshotHost } from "./dueSnapshots.ts";
 import type { LoadedData } from "./loadData.ts";
@@ -34,7 +34,8 @@ export class ServerDisk implements StorageEvents {
   readonly #life: Lifecycle;
   readonly #turn: TurnEnd;
   readonly #machines: Machines;
-  readonly #purge: Autopurge;
+  /** Null if all data is kept in memory. */
+  readonly #purge: Autopurge | null;
   readonly #snapshots: DueSnapshots;
   readonly #durable: DurableDisk | null;
   readonly #logs: OpenLogs | undefined;
@@ -61,7 +62,7 @@ export class ServerDisk implements StorageEvents {
             () => turn.mayWaitForDisk(),
             this.#logs,
           );
-    this.#purge = new Autopurge(config.disk, this.storage, log);
+    this.#purge = durable && new durable.Autopurge(config.disk, this.storage, log);
     this.#snapshots = new DueSnapshots(this.#snapshotHost(), log);
   }
 
@@ -76,12 +77,12 @@ export class ServerDisk implements StorageEvents {
   }
 
   startPurge(): void {
-    this.#purge.start();
+    this.#purge?.start();
   }
 
   /** Stops what the disk does by itself: purges, and snapshots that wait for room. */
   stopPurge(): void {
-    this.#purge.stop();
+    this.#purge?.stop();
     this.#snapshots.stop();
   }
 
@@ -162,7 +163,7 @@ export class ServerDisk implements StorageEvents {
    * one at each start; here that happens while clients are already served.
    */
   async firstSnapshot({ tree, timeouts, lastZxid, recovered, metrics }: LoadedData): Promise<void> {
-    await this.#purge.makeRoom();
+    await this.#purge?.makeRoom();
     if (recovered?.snapshotZxid === null && lastZxid !== -1n)
       await this.#timed(metrics, this.storage.takeSnapshot(tree.snapshot(lastZxid, timeouts)));
     await this.storage.refreshSizes();
@@ -178,7 +179,7 @@ export class ServerDisk implements StorageEvents {
       write: () => this.#takeSnapshot(),
       size: () => sizeOfSnapshot(this.#machines.core, snapshotCompression !== "none"),
       free: () => (this.#durable === null ? Promise.resolve(Infinity) : this.#durable.freeBytes(dataDir)),
-      makeRoom: () => this.#purge.makeRoom(),
+      makeRoom: async () => this.#purge?.makeRoom(),
       failed: (error) => this.#fail(error, ExitCode.TXNLOG_ERROR_TAKING_SNAPSHOT),
       advice: () => this.#durable?.volumeAdvice(this.#config) ?? "",
     };

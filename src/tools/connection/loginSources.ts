@@ -52,7 +52,13 @@ function jaasLogin(properties: ClientProperties): Pick<LoginForm, "sasl"> & { ke
 }
 
 function kerberosOf(entry: JaasEntry, place: string): KerberosForm {
-  const login = readKrb5Login(entry, "client");
+  const isOn = (name: string): boolean => entry.options.get(name)?.toLowerCase() === "true";
+  if (!isOn("useKeyTab") && !isOn("useTicketCache"))
+    throw new ZabraError(
+      `${place}: nothing proves who this client is`,
+      'add useTicketCache=true, or useKeyTab=true and keyTab="<path>"',
+    );
+  const login = readKrb5Login(entry);
   if (!("principal" in login)) throw new ZabraError(...login).after(`${place}: `);
   const { principal, usesKeyTab, keyTab, ticketCache } = login;
   const { KRB5_KTNAME: systemKeyTab = "/etc/krb5.keytab" } = process.env;

@@ -20,10 +20,7 @@ export interface Krb5Login {
  * what is wrong and what to write if they do not fit together. The others have no effect:
  * `storeKey`, `isInitiator`, `doNotPrompt` and `refreshKrb5Config` say what is done here anyway.
  */
-export function readKrb5Login(
-  { options }: JaasEntry,
-  who: "server" | "client" = "server",
-): Krb5Login | Words {
+export function readKrb5Login({ options }: JaasEntry): Krb5Login | Words {
   const isOn = (name: string): boolean => options.get(name)?.toLowerCase() === "true";
   const path = (name: string): string | null =>
     options.get(name)?.replace(/^file:(\/\/(?=\/))?/i, "") ?? null;
@@ -39,10 +36,7 @@ export function readKrb5Login(
   if (login.ticketCache !== null && !login.usesTicketCache)
     return ["ticketCache has no effect without useTicketCache=true", "add that"];
   if (!login.usesKeyTab && !login.usesTicketCache)
-    return [
-      `nothing proves who this ${who} is`,
-      `add ${who === "client" ? "useTicketCache=true, or " : ""}useKeyTab=true and keyTab="<path>"`,
-    ];
+    return ["nothing proves who this server is", 'add useKeyTab=true and keyTab="<path>"'];
   if (login.usesKeyTab && login.principal === null)
     return ["a key tab needs a principal", 'add principal="<service>/<host>@<realm>"'];
   return login;
