@@ -73,7 +73,7 @@ done
 wanted observe && .ci/tools nft=nftables
 wanted observe && part npx tsx compat/observe/check.ts
 wanted console && .ci/tools chromium=chromium
-wanted console && part env LARGE=1 npx tsx compat/console/check.ts "large chores"
+wanted console && part env LARGE=1 npx tsx compat/console/check.ts
 wanted packages && part npm run --silent compat:managers
 wanted kill && part npm run --silent loop:kill -- --seconds "$(share 600)"
 wanted folders && part npm run --silent loop:folders -- --seconds "$(share 600)"

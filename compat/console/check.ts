@@ -53,6 +53,7 @@ async function main(words: readonly string[]): Promise<void> {
   let failed = 0;
   for (const scenario of await findScenarios()) {
     if (!words.every((word) => scenario.title.includes(word))) continue;
+    if (scenario.isLong === true && process.env["LARGE"] !== "1") continue;
     const start = Date.now();
     const fault = await play(scenario, browser, { server, zk });
     const line = `${scenario.title} (${Date.now() - start} ms)`;

@@ -181,6 +181,7 @@ export const gatewayScenarios: readonly Scenario[] = [
   },
   {
     title: "zabra console shows Apache's server through TLS and SASL, and names what is wrong with either",
+    isLong: true,
     async run({ page }) {
       const missing = ["java", "mvn"].find((tool) => spawnSync("which", [tool]).status !== 0);
       if (missing !== undefined) return void process.stdout.write(`skipped: no ${missing} on the PATH\n`);

@@ -98,6 +98,7 @@ async function followElection(page: Page, ensemble: StartedEnsemble): Promise<vo
 export const historyScenarios: readonly Scenario[] = [
   {
     title: "history: the keyboard leads to earlier writes and moments, and each view fits every reader",
+    isLong: true,
     async run(stage) {
       const { page, zk } = stage;
       await zk.create("/earlier");
@@ -138,6 +139,7 @@ export const historyScenarios: readonly Scenario[] = [
   },
   {
     title: "history: one page has all members, and in an outage what happened before it",
+    isLong: true,
     async run({ page }) {
       const ensemble = await StartedEnsemble.start();
       const [near, far] = ensemble.followers;

@@ -14,6 +14,8 @@ export interface Stage {
 /** A story of what somebody does in the console, and sees. It throws if it goes otherwise. */
 export interface Scenario {
   readonly title: string;
+  /** It runs only with the setting `LARGE=1`, as at night. */
+  readonly isLong?: true;
   run(stage: Stage): Promise<void>;
 }
 
