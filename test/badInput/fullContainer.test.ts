@@ -50,7 +50,10 @@ describe("znodes that fill the memory of a container", function () {
 
   it("are refused in time, and accepted again whenever others are deleted", async function () {
     group = MemoryGroup.make("zabra-test", containerMegabytes);
-    if (group === null) return this.skip();
+    if (group === null) {
+      process.stdout.write("skipped: this process cannot make a control group with a limit of memory\n");
+      return this.skip();
+    }
     program = new LimitedProgram(["--memory", "--port", "0"], { group });
     client = await RawClient.open(await program.ready);
     expect(await client.connect(40_000)).to.equal(true);

@@ -72,7 +72,10 @@ describe("startServer", () => {
   });
 
   it("answers at both addresses of localhost, on one port", async function () {
-    if (!hasIpv6()) return this.skip();
+    if (!hasIpv6()) {
+      process.stdout.write("skipped: this machine has no IPv6\n");
+      return this.skip();
+    }
     const server = await start();
     for (const host of ["127.0.0.1", "::1"]) {
       const client = await RawClient.open(server.port, host);
