@@ -18,7 +18,7 @@ export interface LeaderRole {
   readonly epochZxid: bigint;
   readonly learners: BroadcastListener;
   readonly ensemble: Ensemble;
-  /** The leader calls `FreshReads.proved` when more is proven. */
+  /** The leader calls `FreshReads.proved` and `SessionValidator.advance` when more is proven. */
   readonly proofs: Proofs;
 }
 
@@ -66,8 +66,8 @@ export interface LeaderLink {
     body: Uint8Array,
     authIds: readonly AuthId[] | null,
   ): void;
-  /** Asks whether the session is alive. The answer goes to `Connects.revalidated`. */
+  /** Asks whether the session is alive. The answer goes to `Revalidations.onResponse`. */
   revalidate(sessionId: bigint, timeoutMs: number): void;
-  /** The last proposal that has come. Null on an observer, which hears of commits alone. */
-  readonly lastProposedZxid: bigint | null;
+  /** Unused. */
+  readonly lastProposedZxid?: bigint | null | undefined;
 }

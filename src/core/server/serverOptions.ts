@@ -59,6 +59,8 @@ export interface ServerOptions {
    * local sessions. Missing means no.
    */
   readonly isGuest?: boolean;
+  /** How many ended sessions a leader remembers (`SessionValidator`). Missing means 100,000. */
+  readonly endedSessionsMax?: number;
   /** The audit log. Null or missing if it is off. */
   readonly auditLog?: AuditLog | null;
   /** Who listens to the server. Missing if nobody ever does. */

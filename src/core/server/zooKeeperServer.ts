@@ -7,6 +7,7 @@ import type { ClientConnection, ConnectionOrigin } from "./clients/clientConnect
 import { ServedClients } from "./clients/servedClients.ts";
 import { Commits } from "./pipeline/commits.ts";
 import { Connects } from "./pipeline/connects.ts";
+import { Cxids } from "./pipeline/cxids.ts";
 import { ContainerCleaner } from "./upkeep/containerCleaner.ts";
 import { DigestCheck } from "./upkeep/digestCheck.ts";
 import { UnknownSessions } from "./upkeep/unknownSessions.ts";
@@ -20,10 +21,12 @@ import type { Role } from "./role.ts";
 import { ReadOnlyWrites } from "./pipeline/readOnlyWrites.ts";
 import { ReadRequests } from "./pipeline/readRequests.ts";
 import { RequestDispatch } from "./pipeline/requestDispatch.ts";
+import { Revalidations } from "./pipeline/revalidations.ts";
 import { SampledRequests } from "./pipeline/sampledRequests.ts";
 import type { ServerOptions } from "./serverOptions.ts";
 import type { RecoveredState } from "./serverState.ts";
 import { SessionEnds } from "./pipeline/sessionEnds.ts";
+import { SessionValidator } from "./pipeline/sessionValidator.ts";
 import { SharedSyncs } from "./pipeline/sharedSyncs.ts";
 import { WritePath } from "./pipeline/writePath.ts";
 import { LeaderWrites } from "./pipeline/leaderWrites.ts";
@@ -51,6 +54,10 @@ export class ZooKeeperServer extends ServedClients {
   readonly leaderWrites: LeaderWrites | null;
   /** Null unless this server is a learner. */
   readonly learnerWrites: LearnerWrites | null;
+  /** Null on a learner, and on a read-only server. */
+  readonly sessionValidator: SessionValidator | null;
+  /** Null unless this server is a learner. */
+  readonly revalidations: Revalidations | null;
   readonly #dispatch: RequestDispatch;
   readonly #samples: SampledRequests;
   /** Null if this server expires no sessions. */
@@ -74,20 +81,25 @@ export class ZooKeeperServer extends ServedClients {
     this.#unknownSessions = new UnknownSessions(this);
 
     const { localSessions } = this;
-    const local = localSessions === null ? null : new LocalSessionRequests(this, localSessions);
+    const validator =
+      this.learnerSessions === null ? new SessionValidator(this, () => this.writePath.outstanding()) : null;
+    this.sessionValidator = validator;
+    const local = localSessions === null ? null : new LocalSessionRequests(this, localSessions, validator);
     const ends = new SessionEnds();
     const reads = new ReadRequests(this, local);
-    const commits = new Commits(this, reads, ends);
+    const commits = new Commits(this, reads, ends, validator);
     this.reads = reads;
     this.writePath = new WritePath(this, commits);
     this.leaderWrites =
-      this.learnerSessions === null ? new LeaderWrites(this, reads, local, this.writePath, ends) : null;
+      validator === null ? null : new LeaderWrites(this, reads, local, this.writePath, ends, validator);
     if (role.kind === "learner") {
       const syncs = new SharedSyncs(role.leader, () => this.freshReads?.proved());
-      this.learnerWrites = new LearnerWrites(this, reads, local, role.leader, commits, syncs);
+      const cxids = new Cxids(options.sessionServerId, random());
+      this.learnerWrites = new LearnerWrites(this, reads, local, role.leader, commits, syncs, cxids);
+      this.revalidations = new Revalidations(this, role.leader, syncs);
       this.freshReads = new FreshReads(this, reads, syncs);
     } else {
-      this.learnerWrites = null;
+      this.learnerWrites = this.revalidations = null;
       this.freshReads = role.kind === "leader" ? new FreshReads(this, reads, role.proofs) : null;
     }
     const writes = this.leaderWrites ?? this.learnerWrites ?? new ReadOnlyWrites(this);
@@ -96,7 +108,7 @@ export class ZooKeeperServer extends ServedClients {
     const checked = isEager ? new EagerAclWrites(this, reads, writes, local) : writes;
     this.#dispatch = new RequestDispatch(this, reads, this.freshReads, checked, local);
     this.#samples = new SampledRequests(this, this.#dispatch);
-    this.connects = new Connects(this, local, writes, random);
+    this.connects = new Connects(this, local, writes, validator, this.revalidations, random);
 
     this.#expiries = this.leaderWrites ?? local;
     this.#digestCheck = new DigestCheck(this);

@@ -15,6 +15,7 @@ export function initialSessionId(serverId: number, elapsedMs: number): bigint {
 
 /** Hands out session ids, each one higher than the last. */
 export class SessionIds {
+  readonly #firstSessionId: bigint;
   #nextSessionId: bigint;
 
   /**
@@ -22,7 +23,12 @@ export class SessionIds {
    * @param elapsedMs The monotonic clock at the start of the process.
    */
   constructor(serverId: number, elapsedMs: number) {
-    this.#nextSessionId = initialSessionId(serverId, elapsedMs);
+    this.#firstSessionId = this.#nextSessionId = initialSessionId(serverId, elapsedMs);
+  }
+
+  /** Whether `next` has returned the id. */
+  hasIssued(id: bigint): boolean {
+    return id >= this.#firstSessionId && id < this.#nextSessionId;
   }
 
   next(): bigint {

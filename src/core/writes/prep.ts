@@ -53,6 +53,12 @@ export class Prep extends PrepContext {
   }
 
   #prepareBody(submission: Submission, reader: JuteReader): PrepResult {
+    // DIFFERS: Apache ZooKeeper validates some arguments first. Its learners may mistake this transaction for
+    // the result of a newer write with the same xid, and only SESSIONMOVED makes them disconnect the client.
+    if (submission.sessionError === ErrorCode.SESSIONMOVED) {
+      this.#take(submission);
+      return ErrorCode.SESSIONMOVED;
+    }
     switch (submission.type) {
       case OpCode.create:
       case OpCode.create2:

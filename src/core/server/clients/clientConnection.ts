@@ -112,11 +112,6 @@ export class ClientConnection implements Watcher, Expiring {
   /** The client has disconnected. Requests that it had already sent may still come in and are carried out. */
   hasLeft = false;
   session: Session<ClientConnection> | null = null;
-  /**
-   * On a learner, which transactions of the session may come from its earlier connections: none, those up
-   * to a zxid, any until the first write, or any until the leader answers a sync.
-   */
-  earlierWrites: null | bigint | "unknown" | "asked" = null;
   /** 0 before the handshake. */
   sessionId = 0n;
   sessionTimeoutMs = 0;

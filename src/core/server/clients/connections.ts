@@ -12,7 +12,7 @@ export const closedAtOnceMax = 500;
 
 /** All open connections: accepts them, closes silent ones, pauses and closes them. */
 export class Connections {
-  /** Number of writes that were on their way to the leader or back when their connections ended. */
+  /** Counts forwarded writes that no connection here waits for: it has closed, or is on an observer. */
   orphanedWrites = 0;
   readonly limits: ConnectionLimits;
   /** The time by which each connection has to send something. */
@@ -143,6 +143,11 @@ export class Connections {
       session.connection = null;
       this.#state.sessions.detached(session);
     }
+    this.dropQueued(connection);
+  }
+
+  /** Empties the request queue of a closed connection. */
+  dropQueued(connection: ClientConnection): void {
     for (let next = connection.peek(); next !== null; next = connection.peek()) {
       connection.dequeue();
       // A proposal of this server leaves the pipeline when it is applied. A forwarded write is dropped here:

@@ -50,6 +50,12 @@ export class ThrottledRequests {
     this.run();
   }
 
+  /** Discards the queued requests of a session, all of whose connections must be closed. */
+  discardSession(sessionId: bigint): void {
+    for (const { connection } of this.#queue)
+      if (connection.sessionId === sessionId) connection.invalid = true;
+  }
+
   tick(): void {
     if (this.#queue.length > 0) this.run();
   }

@@ -14,6 +14,7 @@ import type { Proposal } from "./proposal.ts";
 import type { ServedClients } from "../clients/servedClients.ts";
 import type { ReadRequests } from "./readRequests.ts";
 import type { SessionEnds } from "./sessionEnds.ts";
+import type { SessionValidator } from "./sessionValidator.ts";
 
 /**
  * Applies committed transactions to the tree and the sessions, and replies to the client
@@ -23,9 +24,17 @@ export class Commits {
   readonly #server: ServedClients;
   readonly #reads: ReadRequests;
   readonly #ends: SessionEnds;
+  /** Null unless this server is a leader or standalone. */
+  readonly #validator: SessionValidator | null;
   readonly #results = new JuteWriter(1024);
 
-  constructor(server: ServedClients, reads: ReadRequests, ends: SessionEnds) {
+  constructor(
+    server: ServedClients,
+    reads: ReadRequests,
+    ends: SessionEnds,
+    validator: SessionValidator | null,
+  ) {
+    this.#validator = validator;
     this.#server = server;
     this.#reads = reads;
     this.#ends = ends;
@@ -51,6 +60,8 @@ export class Commits {
     if (connection !== null) this.#answer(proposal, connection);
     else if (proposal.whenApplied !== null) proposal.whenApplied();
     if (closed !== null && closed !== connection) this.#server.connections.close(closed, "session closed");
+    if (op.type === OpCode.closeSession) this.#validator?.onSessionClosed(proposal.clientId);
+    this.#validator?.advance();
     if (proposal.endCost > 0) this.#ends.applied(proposal.endCost);
   }
 
@@ -99,21 +110,25 @@ export class Commits {
 
   #reply(proposal: Proposal, connection: ClientConnection): void {
     const { tree, metrics, lastProcessedZxid, replies, answers, account } = this.#server;
-    const { op, requestType, cxid, receivedMs } = proposal;
+    const { op, requestType, xid, receivedMs } = proposal;
     if (requestType === OpCode.createSession && op.type === OpCode.createSession) {
-      account.answered(connection, cxid, metrics.ops.of(requestType), receivedMs, true);
+      account.answered(connection, xid, metrics.ops.of(requestType), receivedMs, true);
       return answers.accept(connection);
     }
     const err = errorFor(proposal);
     // SESSIONMOVED closes the connection instead of answering: the client has already connected to another
     // server.
-    if (err === ErrorCode.SESSIONMOVED || hasMoved(op))
+    if (err === ErrorCode.SESSIONMOVED || hasFailedWith(op, ErrorCode.SESSIONMOVED))
       return this.#server.connections.close(connection, "session has moved");
-    const mark = beginReply(connection.out, cxid, lastProcessedZxid, err);
+    // DIFFERS: Apache ZooKeeper sends this error even if the closeSession is not committed and may never be.
+    const isExpired = err === ErrorCode.SESSIONEXPIRED || hasFailedWith(op, ErrorCode.SESSIONEXPIRED);
+    if (isExpired && this.#server.timeouts.has(proposal.clientId))
+      return this.#server.connections.close(connection, "session is closing");
+    const mark = beginReply(connection.out, xid, lastProcessedZxid, err);
     if (err === ErrorCode.OK) writeReplyBody(connection.out, tree, requestType, op, this.#results);
     endReply(connection.out, mark);
     const answered = err === ErrorCode.OK ? metrics.ops.of(requestType) : metrics.ops.refused;
-    replies.sent(connection, mark, cxid, requestType, answered, receivedMs, true);
+    replies.sent(connection, mark, xid, requestType, answered, receivedMs, true);
   }
 }
 
@@ -125,10 +140,10 @@ function errorFor({ op, requestType, refusal }: Proposal): number {
   return op.type === OpCode.error ? op.record.err : ErrorCode.OK;
 }
 
-/** Whether a multi was refused because its session has moved to another server. */
-function hasMoved(op: TxnOp): boolean {
+/** Whether an operation of a multi has failed with this error. */
+function hasFailedWith(op: TxnOp, err: ErrorCode): boolean {
   if (op.type !== OpCode.multi) return false;
-  return op.record.some((sub) => sub.type === OpCode.error && sub.record.err === ErrorCode.SESSIONMOVED);
+  return op.record.some((sub) => sub.type === OpCode.error && sub.record.err === err);
 }
 
 /**

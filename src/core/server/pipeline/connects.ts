@@ -14,7 +14,11 @@ import type { ClientConnection } from "../clients/clientConnection.ts";
 import { passwordFits, readHandshake } from "../clients/connectFrames.ts";
 import type { LocalSessionRequests } from "./localSessionRequests.ts";
 import type { ServedClients } from "../clients/servedClients.ts";
+import type { Revalidations } from "./revalidations.ts";
+import type { SessionValidator } from "./sessionValidator.ts";
 import type { Writes } from "./writes.ts";
+
+const globalSessionOnReadOnly = "a session of the ensemble, and the server is read-only";
 
 /**
  * Handles ConnectRequests: new sessions, reconnects and refusals (spec/client.md#connect-checks).
@@ -26,18 +30,26 @@ export class Connects {
   readonly #writes: Writes;
   readonly #sessionIds: SessionIds;
   readonly #random: () => number;
-  /** The connections whose session a learner has asked its leader about, by session id. */
-  readonly #revalidations = new Map<bigint, ClientConnection>();
+  /** Null unless this server is a leader or standalone. */
+  readonly #validator: SessionValidator | null;
+  /** Null unless this server is a learner. */
+  readonly #revalidations: Revalidations | null;
+  /** The connection that is waiting to resume each session. */
+  readonly #resuming = new Map<bigint, ClientConnection>();
 
   constructor(
     server: ServedClients,
     localRequests: LocalSessionRequests | null,
     writes: Writes,
+    validator: SessionValidator | null,
+    revalidations: Revalidations | null,
     random: () => number,
   ) {
     this.#server = server;
     this.#localRequests = localRequests;
     this.#writes = writes;
+    this.#validator = validator;
+    this.#revalidations = revalidations;
     this.#random = random;
     this.#sessionIds = new SessionIds(server.options.sessionServerId, server.clock.monotonicMs);
     this.throttle = new ConnectionThrottle(
@@ -134,54 +146,92 @@ export class Connects {
    * before the password is checked.
    */
   #reopen(connection: ClientConnection, sessionId: bigint, password: Uint8Array | null): void {
-    const { role, options, timeouts } = this.#server;
+    const { role, options, timeouts, sessions, connections, answers } = this.#server;
     const isGuest = options.isGuest === true;
     // A guest may not have heard of a session yet, and must not call it expired.
     const isOfOthers = isGuest && Number(BigInt.asUintN(8, sessionId >> 56n)) !== options.sessionServerId;
     if (isOfOthers || (role.kind === "readOnly" && timeouts.has(sessionId)))
-      return this.#server.connections.close(
-        connection,
-        "a session of the ensemble, and the server is read-only",
-      );
+      return connections.close(connection, globalSessionOnReadOnly);
     this.#server.metrics.counters.connectionRevalidateCount.add(1);
-    const session = this.#server.sessions.get(sessionId);
-    if (session !== undefined && session.connection !== null)
-      this.#server.connections.close(session.connection, "client reconnected");
-    if (!passwordFits(password, sessionPassword(sessionId))) return this.#server.answers.refuse(connection);
-    if (role.kind === "learner" && session?.local !== true && !isGuest) {
-      connection.sessionId = sessionId;
-      this.#revalidations.set(sessionId, connection);
-      return role.leader.revalidate(sessionId, connection.sessionTimeoutMs);
-    }
-    if (session === undefined && this.#server.role.kind === "readOnly" && this.#localRequests === null)
-      return this.#adopt(connection, sessionId);
-    if (session === undefined || session.closing) return this.#server.answers.refuse(connection);
-    session.timeoutMs = connection.sessionTimeoutMs;
-    this.#server.sessions.touch(session, this.#server.clock.monotonicMs);
-    this.#server.sessions.setOwner(session, this.#server);
-    this.#attach(connection, session);
-    this.#server.answers.accept(connection);
-  }
-
-  /** Takes the leader's answer on whether a session is valid that a client wants to continue here. */
-  revalidated(sessionId: bigint, isValid: boolean): void {
-    const connection = this.#revalidations.get(sessionId);
-    if (connection === undefined) return;
-    this.#revalidations.delete(sessionId);
-    if (connection.phase !== "connecting") return;
-    if (!isValid) return this.#server.answers.refuse(connection);
-    connection.earlierWrites = "unknown";
-    this.#adopt(connection, sessionId);
+    const previous = sessions.get(sessionId)?.connection ?? null;
+    if (previous !== null) connections.close(previous, "client reconnected");
+    if (!passwordFits(password, sessionPassword(sessionId))) return answers.refuse(connection);
+    this.disconnectSession(sessionId, "client reconnected");
+    connection.sessionId = sessionId;
+    this.#resuming.set(sessionId, connection);
+    if (this.#validator !== null)
+      return this.#validator.validate(sessionId, connection.sessionTimeoutMs, this.#server, (isValid) => {
+        if (this.#endWait(connection)) this.#resume(connection, isValid);
+      });
+    if (this.#revalidations === null || isGuest) return this.#resumeLocal(connection);
+    if (sessions.get(sessionId)?.local === true)
+      return this.#revalidations.syncLocalSession(sessionId, () => this.#resumeLocal(connection));
+    this.#revalidations.onResume(sessionId);
+    this.#revalidations.validate(
+      sessionId,
+      connection.sessionTimeoutMs,
+      (isValid) => this.#resumeGlobal(connection, isValid),
+      () => connection.stale,
+    );
   }
 
   /**
-   * Takes over a session that began on another server, or one that this read-only server cannot ask a leader
-   * about.
+   * Closes the session's connections to this server because its client has connected again. Their throttled
+   * requests are discarded, since they could otherwise take effect after newer ones.
    */
-  #adopt(connection: ClientConnection, sessionId: bigint): void {
-    const { sessions, clock } = this.#server;
-    this.#attach(connection, sessions.create(sessionId, connection.sessionTimeoutMs, clock.monotonicMs));
-    this.#server.answers.accept(connection);
+  disconnectSession(sessionId: bigint, reason: string): void {
+    const { sessions, connections, queue } = this.#server;
+    const previous = this.#resuming.get(sessionId) ?? sessions.get(sessionId)?.connection ?? null;
+    this.#resuming.delete(sessionId);
+    if (previous !== null) connections.close(previous, reason);
+    queue.discardSession(sessionId);
+  }
+
+  /** Handles the leader's response to a REVALIDATE. */
+  revalidated(sessionId: bigint, isValid: boolean): void {
+    this.#revalidations?.onResponse(sessionId, isValid);
+  }
+
+  /** Returns false if the connection was closed while it waited to resume its session. */
+  #endWait(connection: ClientConnection): boolean {
+    if (this.#resuming.get(connection.sessionId) === connection) this.#resuming.delete(connection.sessionId);
+    return !connection.stale;
+  }
+
+  /** Resumes a local session on a learner or a read-only server. */
+  #resumeLocal(connection: ClientConnection): void {
+    if (!this.#endWait(connection)) return;
+    const { sessions, role, clock, connections } = this.#server;
+    const session = sessions.get(connection.sessionId);
+    // DIFFERS: Apache ZooKeeper reports an unknown session as expired or, without local sessions, accepts it.
+    // A read-only server cannot know whether the quorum has created or ended that session.
+    if (
+      session === undefined &&
+      role.kind === "readOnly" &&
+      !this.#sessionIds.hasIssued(connection.sessionId)
+    )
+      return connections.close(connection, globalSessionOnReadOnly);
+    if (session !== undefined) session.timeoutMs = connection.sessionTimeoutMs;
+    this.#resume(connection, session !== undefined && sessions.touch(session, clock.monotonicMs));
+  }
+
+  /** Resumes a global session on a learner, if the committed transactions confirm the leader's response. */
+  #resumeGlobal(connection: ClientConnection, isValid: boolean): void {
+    if (!this.#endWait(connection)) return;
+    const { sessions, timeouts, clock, connections } = this.#server;
+    const { sessionId, sessionTimeoutMs } = connection;
+    if (isValid !== timeouts.has(sessionId))
+      return connections.close(connection, "session is being created or closed");
+    if (isValid) sessions.create(sessionId, sessionTimeoutMs, clock.monotonicMs);
+    this.#resume(connection, isValid);
+  }
+
+  #resume(connection: ClientConnection, isValid: boolean): void {
+    const { sessions, answers } = this.#server;
+    const session = isValid ? sessions.get(connection.sessionId) : undefined;
+    if (session === undefined) return answers.refuse(connection);
+    this.#attach(connection, session);
+    answers.accept(connection);
   }
 
   #attach(connection: ClientConnection, session: Session<ClientConnection>): void {

@@ -12,6 +12,8 @@ import type { ExpirySink } from "../../sessions/session.ts";
 import type { Session } from "../../sessions/session.ts";
 import { HeldRequest, type ClientConnection } from "../clients/clientConnection.ts";
 import type { SessionEnds } from "./sessionEnds.ts";
+import type { SessionValidator } from "./sessionValidator.ts";
+import { isGeneratedCxid } from "./cxids.ts";
 import type { Proposal } from "./proposal.ts";
 import type { WritePath } from "./writePath.ts";
 import type { Writes } from "./writes.ts";
@@ -29,6 +31,7 @@ export class LeaderWrites implements Writes, ExpirySink<ClientConnection> {
   readonly #localRequests: LocalSessionRequests | null;
   readonly #ends: SessionEnds;
   readonly #writes: WritePath;
+  readonly #validator: SessionValidator;
   readonly #reader = new JuteReader(new Uint8Array(0));
   readonly #submission = new Submission();
   #wallMs = 0;
@@ -40,7 +43,9 @@ export class LeaderWrites implements Writes, ExpirySink<ClientConnection> {
     localRequests: LocalSessionRequests | null,
     writes: WritePath,
     ends: SessionEnds,
+    validator: SessionValidator,
   ) {
+    this.#validator = validator;
     this.#server = server;
     this.#reads = reads;
     this.#localRequests = localRequests;
@@ -212,7 +217,9 @@ export class LeaderWrites implements Writes, ExpirySink<ClientConnection> {
     if (ownerError === ErrorCode.SESSIONMOVED) return "moved";
     if (ownerError === ErrorCode.OK) return session?.local === true ? "local" : "global";
     if (ownerError !== ErrorCode.UNKNOWNSESSION || this.#localRequests === null) return "expired";
-    const serverId = BigInt.asUintN(8, this.#submission.sessionId >> 56n);
+    const { sessionId } = this.#submission;
+    if (this.#validator.isClosed(sessionId)) return "expired";
+    const serverId = BigInt.asUintN(8, sessionId >> 56n);
     return serverId === BigInt(this.#server.options.sessionServerId) ? "expired" : "local";
   }
 
@@ -225,20 +232,36 @@ export class LeaderWrites implements Writes, ExpirySink<ClientConnection> {
     const { sessionId, cxid, type, body } = request;
     if (this.#writes.isExhausted) return;
     this.#server.account.received(true);
-    if (type === OpCode.createSession && body.length >= 4) {
-      this.#reader.reset(body, 0, body.length);
-      const session = sessions.create(sessionId, this.#reader.readInt(), clock.monotonicMs);
-      sessions.setOwner(session, learner);
-    }
+    // Only Zabra learners report that a client has returned to its local session, so only their upgrades can
+    // be recognized as late.
+    const isCreate = type === OpCode.createSession;
+    const isLateUpgrade = isCreate && isGeneratedCxid(cxid) && this.#validator.hasEnded(sessionId);
+    if (isCreate && !isLateUpgrade) this.#trackSession(learner, request);
     const session = sessions.get(sessionId);
-    if (type === OpCode.closeSession) {
+    const ownerError = sessions.checkOwner(session, learner);
+    // An Apache ZooKeeper learner removes the session even if its closeSession fails, so that one must
+    // succeed.
+    if (type === OpCode.closeSession && !(ownerError === ErrorCode.SESSIONMOVED && isGeneratedCxid(cxid))) {
       if (session !== undefined) session.closing = true;
       return this.#closeUnheard(sessionId, cxid, authIds, true);
     }
     const submission = this.#begin(type, sessionId, authIds, true);
-    this.#judgeSession(session, sessions.checkOwner(session, learner), 0);
+    // The closeSession may not be proposed yet. SESSIONMOVED makes every learner disconnect the client,
+    // whereas Apache ZooKeeper would pass SESSIONEXPIRED on.
+    this.#judgeSession(session, session?.closing === true ? ErrorCode.SESSIONMOVED : ownerError, 0);
+    if (isLateUpgrade) submission.sessionError = ErrorCode.SESSIONEXPIRED;
     this.#reader.resetWithin(body);
     this.#writes.submit(submission, this.#reader, cxid, null, clock.monotonicMs, 0);
+  }
+
+  /** Starts to track the session of a learner's createSession. */
+  #trackSession(learner: object, { sessionId, cxid, body }: LearnerRequest): void {
+    const { sessions, clock } = this.#server;
+    if (body.length < 4) return;
+    // A client can send createSession as an ordinary request, which must not move the session back.
+    if (cxid !== 0 && sessions.get(sessionId) !== undefined) return;
+    this.#reader.reset(body, 0, body.length);
+    sessions.setOwner(sessions.create(sessionId, this.#reader.readInt(), clock.monotonicMs), learner);
   }
 
   propose(

@@ -5,6 +5,7 @@ import { copyOf } from "../../copyBytes.ts";
 import type { DecodedTxn } from "../../writes/txnOp.ts";
 import { HeldRequest, type ClientConnection } from "../clients/clientConnection.ts";
 import type { Commits } from "./commits.ts";
+import type { Cxids } from "./cxids.ts";
 import type { LeaderLink } from "../role.ts";
 import { Proposal } from "./proposal.ts";
 import type { SharedSyncs } from "./sharedSyncs.ts";
@@ -15,9 +16,9 @@ import type { ReadRequests } from "./readRequests.ts";
 
 /**
  * Writes on a follower or an observer. Each write is sent to the leader and comes back as a committed
- * transaction with the same session and cxid (FollowerRequestProcessor and CommitProcessor of Apache). Until
- * then it stays in the queue of its connection, and later requests of the client wait for it. A sync works in
- * the same way.
+ * transaction with the same session and cxid, which `Cxids` makes unique (FollowerRequestProcessor and
+ * CommitProcessor of Apache). Until then it stays in the queue of its connection, and later requests of the
+ * client wait for it. A sync waits in the same way.
  */
 export class LearnerWrites implements Writes {
   readonly syncs: SharedSyncs;
@@ -27,8 +28,7 @@ export class LearnerWrites implements Writes {
   readonly #leader: LeaderLink;
   readonly #commits: Commits;
   readonly #reader = new JuteReader(new Uint8Array(0));
-  /** How many of `orphanedWrites` are committed for certain. */
-  #settledOrphans = 0;
+  readonly #cxids: Cxids;
 
   constructor(
     server: ServedClients,
@@ -37,7 +37,9 @@ export class LearnerWrites implements Writes {
     leader: LeaderLink,
     commits: Commits,
     syncs: SharedSyncs,
+    cxids: Cxids,
   ) {
+    this.#cxids = cxids;
     this.syncs = syncs;
     this.#server = server;
     this.#reads = reads;
@@ -62,10 +64,11 @@ export class LearnerWrites implements Writes {
       return this.#reads.drain(connection);
     }
     if (connection.heldCount > 0) this.syncs.sendNow();
-    if (connection.earlierWrites === "unknown") this.#findEarlierWrites(connection);
-    account.asked(connection, xid, type, reader, true);
+    const cxid = this.#cxids.next();
+    account.asked(connection, cxid, type, reader, true);
     const body = reader.readBytes(reader.remaining);
-    const waiting = Proposal.forwarded(sessionId, xid, type, connection, receivedMs, largeBytes);
+    const waiting = Proposal.forwarded(sessionId, cxid, type, connection, receivedMs, largeBytes);
+    waiting.xid = xid;
     waiting.refusal = this.#localRequests?.beforeWrite(this, connection, type, body) ?? 0;
     connection.enqueue(waiting);
     account.forwarded(waiting);
@@ -73,31 +76,19 @@ export class LearnerWrites implements Writes {
       const kept = copyOf(body);
       this.syncs.await(() => this.#answerSync(connection, waiting, kept));
     }
-    if (type === OpCode.closeSession) {
+    // A request may leave the request throttle's queue after its connection has closed.
+    if (connection.stale) this.#server.connections.dropQueued(connection);
+    else if (type === OpCode.closeSession) {
       connection.phase = "closing";
       if (session !== null) session.closing = true;
     }
-    this.#leader.request(sessionId, xid, type, body, authIds);
+    this.#leader.request(sessionId, cxid, type, body, authIds);
   }
 
   /**
-   * DIFFERS: a client such as kazoo counts its xids from 1 on each connection, while writes of the last one
-   * may be under way. After a move to another follower, Apache answers a new write with the outcome of an old
-   * one that has its xid.
+   * Sends a createSession. For a new session it has cxid 0, because no other transaction of the session can
+   * precede it. An upgrade, for which no connection waits, gets a generated cxid.
    */
-  #findEarlierWrites(connection: ClientConnection): void {
-    const { orphanedWrites } = this.#server.connections;
-    // Apache's leader may call a session valid before it proposes a write that it has got earlier.
-    const known = orphanedWrites === this.#settledOrphans ? this.#leader.lastProposedZxid : null;
-    connection.earlierWrites = known ?? "asked";
-    if (known !== null) return;
-    // The answer comes after the commits of earlier writes, and before those of later ones.
-    this.syncs.send(() => {
-      connection.earlierWrites = null;
-      this.#settledOrphans = orphanedWrites;
-    });
-  }
-
   propose(type: number, sessionId: bigint, body: Uint8Array, connection: ClientConnection | null): void {
     const { clock, outstanding, account } = this.#server;
     account.received(false);
@@ -108,7 +99,7 @@ export class LearnerWrites implements Writes {
       account.forwarded(waiting);
       connection.enqueue(waiting);
     }
-    this.#leader.request(sessionId, 0, type, body, null);
+    this.#leader.request(sessionId, connection === null ? this.#cxids.next() : 0, type, body, null);
   }
 
   /** Applies a committed transaction. Transactions come in zxid order. */
@@ -116,13 +107,7 @@ export class LearnerWrites implements Writes {
     const { zxid, time, clientId, cxid } = header;
     const connection = this.#server.sessions.get(clientId)?.connection ?? null;
     const waiting = connection?.peek();
-    if (
-      waiting instanceof Proposal &&
-      waiting.isForwarded &&
-      waiting.cxid === cxid &&
-      !isEarlier(connection?.earlierWrites ?? null, zxid) &&
-      mayBecome(waiting, op)
-    ) {
+    if (waiting instanceof Proposal && waiting.isForwarded && waiting.cxid === cxid) {
       waiting.decide(zxid, time, op);
       this.#commits.commit(waiting);
       return;
@@ -135,23 +120,9 @@ export class LearnerWrites implements Writes {
     if (connection.stale || connection.peek() !== blocker) return;
     connection.dequeue();
     this.#reader.reset(body, 0, body.length);
-    const { cxid, requestType, receivedMs, largeBytes } = blocker;
+    const { xid, requestType, receivedMs, largeBytes } = blocker;
     this.#server.account.slow.waited(connection, requestType, this.#reader, receivedMs, "quorum");
-    this.#reads.read(connection, cxid, requestType, this.#reader, receivedMs, largeBytes);
+    this.#reads.read(connection, xid, requestType, this.#reader, receivedMs, largeBytes);
     if (!connection.stale) this.#reads.drain(connection);
   }
-}
-
-function isEarlier(earlier: ClientConnection["earlierWrites"], zxid: bigint): boolean {
-  return earlier !== null && (typeof earlier === "string" || zxid <= earlier);
-}
-
-/**
- * Whether the transaction can be the result of the waiting write. The server's own createSession and
- * closeSession have cxid 0, which a client may use as well. So a transaction about the session itself only
- * answers a request of the same type. No transaction answers a sync.
- */
-function mayBecome({ requestType }: Proposal, { type }: DecodedTxn["op"]): boolean {
-  const isAboutSession = type === OpCode.createSession || type === OpCode.closeSession;
-  return isAboutSession ? type === requestType : requestType !== OpCode.sync;
 }

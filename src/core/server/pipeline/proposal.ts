@@ -15,6 +15,8 @@ export class Proposal implements TxnPlace, WriteUnderWay {
   /** Session that sent the request; 0 for the server's own requests. */
   readonly clientId: bigint;
   readonly cxid: number;
+  /** The xid for the reply. It differs from `cxid` if this server has forwarded the write (`Cxids`). */
+  xid: number;
   op: TxnOp;
   /** Type of the request. `op.type` is `error` if the request was refused. */
   readonly requestType: number;
@@ -58,6 +60,7 @@ export class Proposal implements TxnPlace, WriteUnderWay {
     this.time = time;
     this.clientId = clientId;
     this.cxid = cxid;
+    this.xid = cxid;
     this.op = op;
     this.requestType = requestType;
     this.connection = connection;

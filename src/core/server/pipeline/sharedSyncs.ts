@@ -47,9 +47,9 @@ export class SharedSyncs implements Proofs {
   }
 
   /** Sends a sync of the learner's own. */
-  send(answer: () => void): void {
+  send(answer: () => void, sessionId = 0n): void {
     this.await(answer);
-    this.#leader.request(0n, 0, OpCode.sync, rootSync, null);
+    this.#leader.request(sessionId, 0, OpCode.sync, rootSync, null);
   }
 
   /** Registers a sync that is about to be sent: that of a client, or of an observer through this follower. */

@@ -73,7 +73,7 @@ export class AuditTrail {
   }
 
   /** Writes the lines of a transaction. Called directly before it is applied to the tree. */
-  commits({ op, clientId, cxid, requestType, refusal }: Proposal): void {
+  commits({ op, clientId, cxid, requestType, refusal, connection }: Proposal): void {
     if (op.type === OpCode.closeSession) {
       this.#waiting.delete(clientId);
       return this.#sessionEnds(clientId, op.record?.paths2Delete ?? []);
@@ -81,6 +81,8 @@ export class AuditTrail {
     // No client has session 0: a long list of ephemerals is deleted in several transactions.
     if (op.type === OpCode.multi && clientId === 0n) return this.#endBegins(op.record);
     if (op.type === OpCode.createSession) return;
+    // On a leader, a write from a learner may have the same session and cxid as a write from a local client.
+    if (!this.#isLearner && connection === null) return;
     const request = this.#take(clientId, cxid);
     if (request === null) return;
     if (op.type === OpCode.error) return this.#failed(request);

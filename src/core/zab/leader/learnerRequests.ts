@@ -12,6 +12,7 @@ import {
 } from "../../../../protocol/records/quorum.ts";
 import { assert } from "../../assert.ts";
 import type { AuthId } from "../../auth/authId.ts";
+import { Fifo } from "../../fifo.ts";
 import type { ZooKeeperServer } from "../../server/zooKeeperServer.ts";
 import type { RoleOwner } from "../roleOwner.ts";
 import type { CommitFeed } from "./commitFeed.ts";
@@ -26,6 +27,13 @@ interface PendingSync {
   readonly learner: ConnectedLearner;
 }
 
+/** A REVALIDATE whose response is not sent yet. */
+interface PendingRevalidation {
+  readonly sessionId: bigint;
+  /** Null until it is decided. */
+  valid: boolean | null;
+}
+
 /**
  * Answers what the learners of a leader request for their clients: writes, syncs, and whether a session is
  * alive.
@@ -38,6 +46,8 @@ export class LearnerRequests {
   readonly #server: () => ZooKeeperServer | null;
   /** In the order of their zxids and tickets. */
   #syncs: PendingSync[] = [];
+  /** In request order, which an Apache ZooKeeper observer master relies on. */
+  readonly #revalidations = new Map<ConnectedLearner, Fifo<PendingRevalidation>>();
   readonly #reader = new JuteReader(new Uint8Array(0));
   /** The identities in the last request. Most requests have the same ones as the request before. */
   #authinfo: QuorumPacket["authinfo"] = null;
@@ -79,8 +89,11 @@ export class LearnerRequests {
     }
   }
 
-  /** Answers the syncs that wait for nothing more. Called after each commit and each proof. */
+  /**
+   * Answers the syncs and revalidations that wait for nothing more. Called after each commit and each proof.
+   */
   answerSyncs(): void {
+    this.#server()?.sessionValidator?.advance();
     if (this.#syncs.length === 0) return;
     const { lastCommitted } = this.#feed;
     const { proven } = this.#pings;
@@ -91,27 +104,39 @@ export class LearnerRequests {
 
   gone(learner: ConnectedLearner): void {
     this.#syncs = this.#syncs.filter((sync) => sync.learner !== learner);
+    this.#revalidations.delete(learner);
   }
 
   #onRevalidate(server: ZooKeeperServer | null, learner: ConnectedLearner, data: Uint8Array): void {
     const { sessionId, timeout } = RevalidateRequest.decode(data);
+    const validator = server?.sessionValidator ?? null;
+    if (validator === null) return this.#learners.drop(learner, "REVALIDATE arrived before UPTODATE");
     server?.metrics.counters.revalidateCount.add(1);
-    let valid = false;
-    const session = server?.sessions.get(sessionId);
-    // A local session of this server cannot continue on another one.
-    if (server !== null && session !== undefined && !session.closing && !session.local) {
-      session.timeoutMs = timeout;
-      valid = server.sessions.touch(session, server.clock.monotonicMs);
-      if (valid) server.sessions.setOwner(session, learner);
+    const queue = this.#revalidations.get(learner) ?? new Fifo();
+    this.#revalidations.set(learner, queue);
+    const revalidation: PendingRevalidation = { sessionId, valid: null };
+    queue.push(revalidation);
+    validator.validate(sessionId, timeout, learner, (valid) => {
+      revalidation.valid = valid;
+      this.#sendRevalidations(learner, queue);
+    });
+  }
+
+  #sendRevalidations(learner: ConnectedLearner, queue: Fifo<PendingRevalidation>): void {
+    for (let next = queue.first(); next !== null && next.valid !== null; next = queue.first()) {
+      queue.shift();
+      const response = RevalidateResponse.encode({ sessionId: next.sessionId, valid: next.valid });
+      this.#learners.send(learner, PacketType.REVALIDATE, -1n, response);
     }
-    const answer = RevalidateResponse.encode({ sessionId, valid });
-    this.#learners.send(learner, PacketType.REVALIDATE, -1n, answer);
   }
 
   #onRequest(server: ZooKeeperServer, learner: ConnectedLearner, { data, authinfo }: QuorumPacket): void {
     this.#reader.resetWithin(data ?? none);
     const request = LearnerRequest.read(this.#reader);
-    if (request.type === OpCode.sync) return this.#onSync(server, learner);
+    if (request.type === OpCode.sync) {
+      if (request.cxid === 0) server.sessionValidator?.onLocalResume(request.sessionId);
+      return this.#onSync(server, learner);
+    }
     if (authinfo !== this.#authinfo) {
       this.#authinfo = authinfo;
       this.#authIds = (authinfo ?? []).map(({ scheme, id }) => ({ scheme: scheme ?? "", id: id ?? "" }));

@@ -78,7 +78,7 @@ describe("ZooKeeperServer: enableEagerACLCheck", () => {
     const request = (_id: bigint, _cxid: number, type: number): void => void asked.push(type);
     const role: Role = {
       kind: "learner",
-      leader: { request, revalidate: () => undefined, lastProposedZxid: 0n },
+      leader: { request, revalidate: () => undefined },
     };
     const options = { ...eager, localSessionsEnabled: true, localSessionsUpgradingEnabled: true };
     const client = new CoreHarness({ ...options, role }).session();

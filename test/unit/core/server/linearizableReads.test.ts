@@ -16,10 +16,14 @@ const created = (path: string): TxnOp => ({
 /** A learner with the option, and what it has sent to its leader after its client's session. */
 function learning(options: HarnessOptions = {}) {
   const sent: number[] = [];
-  const leader = { request: (_id: bigint, _cxid: number, type: number) => void sent.push(type) };
+  const cxids = new Map<number, number>();
+  const request = (_id: bigint, cxid: number, type: number): void => {
+    sent.push(type);
+    cxids.set(type, cxid);
+  };
   const role: Role = {
     kind: "learner",
-    leader: { ...leader, revalidate: () => undefined, lastProposedZxid: 0n },
+    leader: { request, revalidate: () => undefined },
   };
   const harness = new CoreHarness({ linearizableReads: true, ...options, role });
   let zxid = 0n;
@@ -37,7 +41,7 @@ function learning(options: HarnessOptions = {}) {
   commit(client.connection.sessionId, 0, { type: OpCode.createSession, record: { timeOut: 10_000 } });
   client.connected();
   sent.length = 0;
-  return { harness, client, sent, commit, synced };
+  return { harness, client, sent, cxids, commit, synced };
 }
 
 const exists = (client: CoreClient, path = "/a"): number =>
@@ -71,13 +75,13 @@ describe("ZooKeeperServer: linearizableReads", () => {
   });
 
   it("sends the sync of a read before a later write of its client", () => {
-    const { client, sent, commit, synced } = learning();
+    const { cxids, client, sent, commit, synced } = learning();
     const reads = [exists(client), exists(client)];
     const write = client.send(OpCode.create, { path: "/a", data, acl: openAcl, flags: 0 });
     expect(sent).to.deep.equal([OpCode.sync, OpCode.sync, OpCode.create]);
     synced();
     synced();
-    commit(client.sessionId, write, created("/a"));
+    commit(client.sessionId, cxids.get(OpCode.create) ?? 0, created("/a"));
     expect(answers(client)).to.deep.equal([...reads.map((xid) => [xid, -101]), [write, 0]]);
   });
 

@@ -36,7 +36,6 @@ function learner(options: HarnessOptions): {
     kind: "learner",
     leader: {
       request: (sessionId, cxid, type, body) => void asked.push({ sessionId, cxid, type, body: [...body] }),
-      lastProposedZxid: 0n,
       revalidate: (sessionId) => void revalidated.push(sessionId),
     },
   };
@@ -193,17 +192,13 @@ describe("ZooKeeperServer: local sessions", () => {
     const client = harness.session({ timeOut: 10_000 });
     const { sessionId } = client;
     expect(asked).to.deep.equal([]);
-    // xid 0 is the cxid of the server's own request, too.
     client.send(OpCode.create, ephemeral, 0);
     client.send(OpCode.exists, { path: "/e", watch: false });
-    expect(asked.map(({ type, cxid }) => [type, cxid])).to.deep.equal([
-      [OpCode.createSession, 0],
-      [OpCode.create, 0],
-    ]);
+    expect(asked.map(({ type }) => type)).to.deep.equal([OpCode.createSession, OpCode.create]);
     expect(asked[0]).to.deep.include({ sessionId, body: timeout10s });
-    commit(1n, sessionId, 0, { type: OpCode.createSession, record: { timeOut: 10_000 } });
+    commit(1n, sessionId, asked[0].cxid, { type: OpCode.createSession, record: { timeOut: 10_000 } });
     expect([client.received.length, harness.server.timeouts.get(sessionId)]).to.deep.equal([0, 10_000]);
-    commit(2n, sessionId, 0, createOp("/e", true));
+    commit(2n, sessionId, asked[1].cxid, createOp("/e", true));
     expect(client.takeReply(0).err).to.equal(0);
     expect(client.takeReply(1).err).to.equal(0);
     client.sendRaw(OpCode.closeSession);
@@ -217,8 +212,8 @@ describe("ZooKeeperServer: local sessions", () => {
     client.send(OpCode.multi, [{ type: OpCode.create, record: ephemeral }], 8);
     expect(asked.map(({ type }) => type)).to.deep.equal([OpCode.create, OpCode.multi]);
     const expired = subError(ErrorCode.SESSIONEXPIRED);
-    commit(1n, client.sessionId, 7, expired);
-    commit(2n, client.sessionId, 8, { type: OpCode.multi, record: [expired] });
+    commit(1n, client.sessionId, asked[0].cxid, expired);
+    commit(2n, client.sessionId, asked[1].cxid, { type: OpCode.multi, record: [expired] });
     expect(client.takeReply(7).err).to.equal(ErrorCode.EPHEMERALONLOCALSESSION);
     expect(client.takeReply(8)).to.deep.include({
       err: 0,
@@ -229,7 +224,10 @@ describe("ZooKeeperServer: local sessions", () => {
   it("continue on the learner that has them; the learner asks the leader about all others", () => {
     const { harness, revalidated } = learner(local);
     const client = harness.session();
-    expect(reconnect(harness, client).connected().sessionId).to.equal(client.sessionId);
+    const resumed = reconnect(harness, client);
+    harness.server.learnerWrites?.syncs.answered();
+    harness.pump();
+    expect(resumed.connected().sessionId).to.equal(client.sessionId);
     expect([client.closeReason, revalidated]).to.deep.equal(["client reconnected", []]);
     const foreign = harness.accept();
     foreign.connect({ sessionId: 77n, passwd: sessionPassword(77n) });
@@ -287,12 +285,6 @@ describe("ZooKeeperServer: read-only mode", () => {
     const back = harness.accept();
     back.connect({ readOnly: true, sessionId: known, passwd: sessionPassword(known) });
     expect([back.received, back.closed]).to.deep.equal([[], true]);
-    // One that this server has not heard of may be anybody's: Apache lets it read.
-    const unknown = harness.accept();
-    unknown.connect({ readOnly: true, sessionId: known + 1n, passwd: sessionPassword(known + 1n) });
-    expect(unknown.connected().sessionId).to.equal(known + 1n);
-    const xid = unknown.sendRaw(OpCode.closeSession);
-    expect([unknown.takeReply(xid).err, unknown.closed]).to.deep.equal([ErrorCode.NOTREADONLY, false]);
     expect([harness.log, harness.server.timeouts]).to.deep.equal([[], state.timeouts]);
   });
 });

@@ -107,8 +107,9 @@ describe("ZooKeeperServer: sessions", () => {
     const old = harness.session();
     expectRefused(reconnect(harness, old, { sessionId: 77n, passwd: sessionPassword(77n) }));
     old.send(OpCode.closeSession, {});
-    expectRefused(reconnect(harness, old));
+    const whileClosing = reconnect(harness, old);
     harness.settle();
+    expectRefused(whileClosing);
     expectRefused(reconnect(harness, old));
   });
 
@@ -133,7 +134,8 @@ describe("ZooKeeperServer: sessions", () => {
     const [silent, watcher] = [harness.session({ timeOut: 4000 }), harness.session({ timeOut: 40_000 })];
     silent.create("/eph", null, 1);
     watcher.ok(OpCode.exists, { path: "/eph", watch: true });
-    // No input for so long closes the connection too, by a queue of its own: the session is what matters here.
+    // No input for so long closes the connection too, by a queue of its own: the session is what matters
+    // here.
     for (let waited = 0; waited < 4000; waited += 500) {
       expect(harness.server.sessions.get(silent.sessionId)?.closing, `${waited} ms`).to.equal(false);
       harness.advance(500);

@@ -24,8 +24,8 @@ const nullIdAcl: ACL[] = [{ perms: 31, id: { scheme: "digest", id: null } }];
 const two = new Uint8Array(2);
 
 /**
- * /plain, /plain/kid, /eph (ephemeral); /locked, which anyone may only read, with /locked/kid; /shut, which only
- * another address may touch; /full with a hard quota of one node and two bytes, full.
+ * /plain, /plain/kid, /eph (ephemeral); /locked, which anyone may only read, with /locked/kid; /shut, which
+ * only another address may touch; /full with a hard quota of one node and two bytes, full.
  */
 function fixture(options: HarnessOptions = {}): { harness: CoreHarness; client: CoreClient } {
   const harness = new CoreHarness({ ...options, prep: { enforceQuota: true, ...options.prep } });
@@ -208,7 +208,7 @@ describe("precedence of errors", () => {
       const body = new JuteWriter(64);
       DeleteContainerRequest.write(body, { path });
       const request = { sessionId, cxid: 1, type: OpCode.deleteContainer, body: body.copy() };
-      harness.server.leaderWrites?.fromLearner({}, request, client.connection.authIds);
+      harness.server.leaderWrites?.fromLearner(harness.server, request, client.connection.authIds);
       harness.settle();
       const { op } = readTxn(new JuteReader(harness.log[harness.log.length - 1].body));
       return op.type === OpCode.error ? errorCodeName(op.record.err) : `done ${op.type}`;

@@ -203,8 +203,13 @@ describe("a leader", () => {
         -1n,
         RevalidateRequest.encode({ sessionId, timeout: 10_000 }),
       );
-      return RevalidateResponse.decode(subject.sent(handler)[0].data ?? new Uint8Array(0)).valid;
+      expect(subject.said(handler), "no response without a quorum").not.to.include("REVALIDATE -1");
+      for (const learner of new Set([follower, handler])) subject.send(learner, PacketType.PING, epochZxid);
+      const response = subject.sent(handler).find(({ type }) => type === PacketType.REVALIDATE);
+      return RevalidateResponse.decode(response?.data ?? new Uint8Array(0)).valid;
     };
+    subject.core.logged(epochZxid + 1n);
+    subject.send(follower, PacketType.ACK, epochZxid + 1n);
     expect(valid(77n, follower)).to.equal(true);
     expect(valid(78n, follower)).to.equal(false);
     const third = subject.learner(3n);
