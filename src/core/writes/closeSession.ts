@@ -6,41 +6,34 @@ import type { TxnOp } from "./txnOp.ts";
 import { StatOffset } from "../znode/statLayout.ts";
 
 /**
- * If the ephemerals go in several transactions, each one fills at most this fraction of txnBytesMax: 2,000 to
- * 3,000 paths.
- */
-const portionsInTxn = 16;
-/**
- * Maximum number of ephemerals that one transaction deletes. Each takes some 10 microseconds of work, and no
- * other client is served meanwhile.
- */
-export const ephemeralsAtOnceMax = 2000;
-
-/**
  * Prepares a closeSession that a client or the expiry has asked for. The transaction lists all ephemerals of
  * the session, those of proposals in flight included (PrepRequestProcessor.pRequest2Txn).
  *
- * If there are too many, it returns a multi that deletes some of them. The caller submits the closeSession
- * again after that; other clients are served in between.
- *
- * DIFFERS: Apache lists all of them in one transaction. If that is longer than jute.maxbuffer, no server can
- * read it again or start (ZOOKEEPER-4306).
+ * It is always one transaction, however long it takes to apply. The log has no way to mark a session as
+ * closing, so after a partial close the next leader would let the client resume the session.
  */
 export function prepareCloseSession(context: PrepContext, request: Submission): TxnOp {
-  const { changes, settings, emptying } = context;
-  const { sessionId, zxid } = request;
-  const { closeSessionTxnEnabled, txnBytesMax } = settings;
-  const named = changes.ephemeralsOf(sessionId, emptying.has(sessionId) ? 0 : ephemeralsAtOnceMax);
-  if (named !== null && (!closeSessionTxnEnabled || countWithin(named, txnBytesMax) === named.length)) {
-    emptying.delete(sessionId);
-    removeAll(changes, zxid, named);
-    return { type: OpCode.closeSession, record: closeSessionTxnEnabled ? { paths2Delete: named } : null };
-  }
-  emptying.add(sessionId);
-  const some = changes.someEphemeralsOf(sessionId, ephemeralsAtOnceMax);
-  const paths = some.slice(0, Math.max(1, countWithin(some, txnBytesMax / portionsInTxn)));
-  removeAll(changes, zxid, paths);
-  return { type: OpCode.multi, record: paths.map((path) => ({ type: OpCode.delete, record: { path } })) };
+  const { changes, settings } = context;
+  const paths = changes.ephemeralsOf(request.sessionId);
+  removeAll(changes, request.zxid, paths);
+  if (!settings.closeSessionTxnEnabled) return { type: OpCode.closeSession, record: null };
+  return { type: OpCode.closeSession, record: { paths2Delete: selectPaths(paths, settings.txnBytesMax) } };
+}
+
+/**
+ * Returns the paths to list in the transaction. Every server also deletes the session's unlisted ephemerals
+ * (DataTree.killSession). The list only corrects the pzxid of their parents in a replay over a fuzzy snapshot
+ * (ZOOKEEPER-3145), so one path for each parent is enough if not all fit.
+ *
+ * DIFFERS: ZooKeeper always lists all of them. If the transaction is longer than jute.maxbuffer, no server
+ * can read it again or start (ZOOKEEPER-4306).
+ */
+function selectPaths(paths: string[], bytesMax: number): string[] {
+  if (countWithin(paths, bytesMax) === paths.length) return paths;
+  const pathByParent = new Map<string, string>();
+  for (const path of paths) pathByParent.set(path.slice(0, path.lastIndexOf("/")), path);
+  const selected = [...pathByParent.values()];
+  return selected.slice(0, countWithin(selected, bytesMax));
 }
 
 /**

@@ -202,30 +202,16 @@ export class OutstandingChanges {
 
   /**
    * Returns the session's ephemerals after everything in flight is applied, in the order in which Apache
-   * deletes them. Returns null if there may be more than `countMax`. The newest state of each path counts.
+   * deletes them. The newest state of each path counts.
    *
    * Changes of other sessions are not visited. Thousands of sessions may end at once, each after the
    * uncommitted deletions of all earlier ones.
    */
-  ephemeralsOf(sessionId: bigint, countMax: number): string[] | null {
+  ephemeralsOf(sessionId: bigint): string[] {
     const owner = ownerOf(sessionId);
-    if (this.#tree.ephemeralCountOf(sessionId) + this.#owned.countOf(owner) > countMax) return null;
     const paths = this.#tree.copyOfEphemerals(sessionId);
     this.#owned.applyTo(paths, owner);
     return paths.toArray().filter((path) => this.isEphemeralOf(path, sessionId));
-  }
-
-  /**
-   * Returns at most `countMax` of them. The result may be empty although there are some, if the first ones
-   * are already being deleted. After those deletions are applied it is not.
-   */
-  someEphemeralsOf(sessionId: bigint, countMax: number): string[] {
-    const some = new Set(this.#tree.someEphemeralsOf(sessionId, countMax));
-    for (const path of this.#owned.madeBy(ownerOf(sessionId))) {
-      if (some.size >= countMax) break;
-      some.add(path);
-    }
-    return [...some].filter((path) => this.isEphemeralOf(path, sessionId));
   }
 
   /** Whether the node will exist and belong to the session after everything in flight is applied. */

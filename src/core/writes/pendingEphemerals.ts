@@ -78,20 +78,6 @@ export class PendingEphemerals {
     }
   }
 
-  /** Number of changes in flight that `applyTo` visits. */
-  countOf({ low }: Owner): number {
-    return this.#byOwner.get(low)?.length ?? 0;
-  }
-
-  /**
-   * Paths at which the session has created a znode, oldest first. Some may be deleted, and some may come
-   * twice.
-   */
-  *madeBy({ high, low }: Owner): Generator<string> {
-    for (const { path, isDeleted, owner } of this.#byOwner.get(low) ?? [])
-      if (!isDeleted && owner.high === high) yield path;
-  }
-
   /** Applies the changes in flight to a copy of the session's set of ephemerals. */
   applyTo(paths: JavaHashSet, { high, low }: Owner): void {
     for (const { path, isDeleted, owner } of this.#byOwner.get(low) ?? []) {

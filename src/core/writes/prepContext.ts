@@ -52,11 +52,6 @@ export class PrepContext {
   readonly settings: PrepSettings;
   readonly tree: Tree;
   readonly changes: OutstandingChanges;
-  /**
-   * Sessions whose ephemerals are deleted in several transactions before the session is closed
-   * (`prepareCloseSession`).
-   */
-  readonly emptying = new Set<bigint>();
   readonly access: AccessControl;
   readonly quotas: QuotaReports;
   /** Null on a standalone server. */

@@ -34,13 +34,21 @@ export class AsciiPaths {
 
   /** The tree has applied a transaction. */
   applied(op: TxnOp): void {
-    const isClose = op.type === OpCode.closeSession;
-    const paths = isClose ? (op.record?.paths2Delete ?? [...this.#gapByPath.keys()]) : txnPaths(op);
+    // A closeSession may list only some of the znodes that it deletes, or none.
+    const paths =
+      op.type === OpCode.closeSession ? this.#closedPaths(op.record?.paths2Delete ?? null) : txnPaths(op);
     for (const path of paths) {
-      if (path === null) continue;
       this.#look(path);
       this.#look(path.slice(0, path.lastIndexOf("/")));
     }
+  }
+
+  /** Returns the listed paths, and the non-ASCII znodes that no longer exist. */
+  #closedPaths(listed: readonly (string | null)[] | null): string[] {
+    if (listed === null) return [...this.#gapByPath.keys()];
+    if (listed.length === 0) return [];
+    const deleted = [...this.#gapByPath.keys()].filter((path) => this.#tree.find(path) === noNode);
+    return [...listed.filter((path) => path !== null), ...deleted];
   }
 
   #look(path: string): void {

@@ -58,7 +58,6 @@ export class Commits {
     if (isDigestDue(zxid)) this.#server.digestLog.offer(zxid, this.#server.tree.digest(), txnDigestVersion);
     const closed = this.#applyToSessions(proposal);
     if (connection !== null) this.#answer(proposal, connection);
-    else if (proposal.whenApplied !== null) proposal.whenApplied();
     if (closed !== null && closed !== connection) this.#server.connections.close(closed, "session closed");
     if (op.type === OpCode.closeSession) this.#validator?.onSessionClosed(proposal.clientId);
     this.#validator?.advance();

@@ -123,8 +123,7 @@ export class LeaderWrites implements Writes, ExpirySink<ClientConnection> {
       const submission = this.#begin(OpCode.closeSession, sessionId, authIds, true);
       this.#reader.reset(none, 0, 0);
       const proposal = this.#writes.submit(submission, this.#reader, xid, connection, receivedMs, largeBytes);
-      // A transaction that only removes some of the ephemerals is not the one that the client waits for.
-      if (proposal?.connection === connection) connection.enqueue(proposal);
+      if (proposal !== null) connection.enqueue(proposal);
       return proposal;
     });
   }
@@ -139,19 +138,10 @@ export class LeaderWrites implements Writes, ExpirySink<ClientConnection> {
     });
   }
 
-  /**
-   * Submits a closeSession through `SessionEnds`. `propose` is called when there is room. It is called again
-   * until few enough ephemerals are left to close the session in one transaction.
-   */
+  /** Submits a closeSession through `SessionEnds`, which calls `propose` when there is capacity. */
   #end(propose: () => Proposal | null): void {
-    this.#ends.add(() => {
-      // A stopped server adds nothing to its log. The session lives on until it times out.
-      if (this.#server.stopped) return null;
-      const proposal = propose();
-      if (proposal !== null && proposal.requestType !== OpCode.closeSession)
-        proposal.whenApplied = (): void => this.#end(propose);
-      return proposal;
-    });
+    // A stopped server adds nothing to its log. The session lives on until it times out.
+    this.#ends.add(() => (this.#server.stopped ? null : propose()));
   }
 
   #begin(type: number, sessionId: bigint, authIds: readonly AuthId[], fromClient: boolean): Submission {

@@ -42,9 +42,6 @@ export class Proposal implements TxnPlace, WriteUnderWay {
   /** Cost of this write if it ends a session (`SessionEnds`); 0 for any other write. */
   endCost = 0;
 
-  /** Called when the write has been applied and no client waits for it. */
-  whenApplied: (() => void) | null = null;
-
   constructor(
     zxid: bigint,
     time: bigint,

@@ -12,10 +12,7 @@ export const endCostMax = 1200;
  */
 const sessionCost = 8;
 
-/**
- * Proposes the end of a session, or the deletion of some of its ephemerals. Returns null if there is nothing
- * to propose.
- */
+/** Proposes the end of a session. Returns null if there is nothing to propose. */
 type ProposeEnd = () => Proposal | null;
 
 /**

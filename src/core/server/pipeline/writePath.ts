@@ -76,10 +76,7 @@ export class WritePath {
   }
 
   /**
-   * Makes a proposal of the request. Returns null if the body cannot be decoded; no zxid is used then. For a
-   * closeSession the proposal may only delete some of the ephemerals (`prepareCloseSession`), as its
-   * requestType shows. The caller then has to submit the closeSession again after that proposal has been
-   * applied.
+   * Makes a proposal of the request. Returns null if the body cannot be decoded; no zxid is used then.
    */
   submit(
     submission: Submission,
@@ -98,12 +95,17 @@ export class WritePath {
     const { lastZxid } = this.prep;
     assert(lastZxid > zxidBefore, "a transaction was prepared without a new zxid");
     const { time, sessionId, type } = submission;
-    const isEmptying = type === OpCode.closeSession && op.type === OpCode.multi;
-    // This transaction carries no session or cxid. Otherwise the client that waits for closeSession would
-    // take it for the reply.
-    const proposal = isEmptying
-      ? new Proposal(lastZxid, time, 0n, 0, op, op.type, null, receivedMs, 0)
-      : new Proposal(lastZxid, time, sessionId, cxid, op, type, connection, receivedMs, largeBytes);
+    const proposal = new Proposal(
+      lastZxid,
+      time,
+      sessionId,
+      cxid,
+      op,
+      type,
+      connection,
+      receivedMs,
+      largeBytes,
+    );
     proposal.changeCount = changes.size - changesBefore;
     if (op.type === OpCode.reconfig) this.#learners?.reconfiguring(proposal.zxid, op.record.data ?? none);
     this.#write(proposal, op);

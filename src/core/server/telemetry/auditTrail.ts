@@ -78,7 +78,7 @@ export class AuditTrail {
       this.#waiting.delete(clientId);
       return this.#sessionEnds(clientId, op.record?.paths2Delete ?? []);
     }
-    // No client has session 0: a long list of ephemerals is deleted in several transactions.
+    // A leader of an earlier Zabra release deletes a long list of ephemerals in several multis of session 0.
     if (op.type === OpCode.multi && clientId === 0n) return this.#endBegins(op.record);
     if (op.type === OpCode.createSession) return;
     // On a leader, a write from a learner may have the same session and cxid as a write from a local client.

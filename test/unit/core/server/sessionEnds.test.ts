@@ -1,7 +1,6 @@
 import { expect } from "chai";
 import { JuteReader } from "../../../../protocol/jute/reader.ts";
 import { OpCode } from "../../../../protocol/opcodes.ts";
-import { ephemeralsAtOnceMax } from "../../../../src/core/writes/closeSession.ts";
 import { endCostMax } from "../../../../src/core/server/pipeline/sessionEnds.ts";
 import { readTxn } from "../../../../src/core/writes/txnOp.ts";
 import { type CoreClient, openAcl } from "../../../support/coreClient.ts";
@@ -44,10 +43,7 @@ function expectServedMeanwhile(
 ): void {
   const asked = other.send(OpCode.create, { path: "/other", data: null, acl: openAcl, flags: 0 });
   const before = deletions(harness, start).slice(0, -1);
-  expect(before.reduce((sum: number, count) => sum + (count ?? 0), 0)).to.be.within(
-    1,
-    endCostMax + ephemeralsAtOnceMax,
-  );
+  expect(before.reduce((sum: number, count) => sum + (count ?? 0), 0)).to.be.within(1, endCostMax + 100);
   harness.logged(harness.lastAppendedZxid);
   expect(other.takeReply(asked).err).to.equal(0);
   expect(harness.server.sessions.count, "sessions that have not ended").to.be.greaterThan(sessions / 4);
@@ -55,9 +51,7 @@ function expectServedMeanwhile(
   harness.settle();
   expect(harness.server.tree.ephemeralsCount).to.equal(0);
   expect(harness.server.outstanding.inProcess).to.equal(0);
-  expect(Math.max(...deletions(harness, start).map((count) => count ?? 0))).to.be.at.most(
-    ephemeralsAtOnceMax,
-  );
+  expect(Math.max(...deletions(harness, start).map((count) => count ?? 0))).to.be.at.most(100);
 }
 
 describe("SessionEnds", () => {
@@ -82,15 +76,17 @@ describe("SessionEnds", () => {
     expect(harness.server.sessions.count).to.equal(1);
   });
 
-  it("deletes the ephemerals of one session in portions if it has too many", () => {
-    const harness = new CoreHarness();
-    const [client] = sessionsWith(harness, 1, 3 * ephemeralsAtOnceMax);
-    const other = harness.session();
-    const start = harness.log.length;
-    const close = client.send(OpCode.closeSession, {});
-    expectServedMeanwhile(harness, other, start, 1);
-    expect(client.takeReply(close).err).to.equal(0);
-  });
+  for (const cause of ["closeSession", "expiry"])
+    it(`ends a session and deletes all its ephemerals in one transaction on ${cause}`, () => {
+      const harness = new CoreHarness();
+      const [client] = sessionsWith(harness, 1, 6000);
+      const start = harness.log.length;
+      if (cause === "expiry") harness.advance(12_000);
+      else client.send(OpCode.closeSession, {});
+      harness.logged(harness.lastAppendedZxid);
+      expect([harness.server.sessions.count, harness.server.tree.ephemeralsCount]).to.deep.equal([0, 0]);
+      expect(deletions(harness, start)).to.deep.equal([6000]);
+    });
 
   it("closes no more sessions after the server has stopped", () => {
     const harness = new CoreHarness({ maxClientCnxns: 0 });

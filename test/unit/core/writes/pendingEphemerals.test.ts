@@ -31,7 +31,12 @@ describe("PendingEphemerals", () => {
       stat.setLong(StatOffset.ephemeralOwner, BigInt(number));
       owned.changed(new PendingNode(`/${number}`, 0, noNode, [], stat, 0), number);
     }
-    const counts = (): number[] => [1n, 50n, 100n].map((id) => owned.countOf(ownerOf(id)));
+    const counts = (): number[] =>
+      [1n, 50n, 100n].map((id) => {
+        const paths = new JavaHashSet();
+        owned.applyTo(paths, ownerOf(id));
+        return paths.size;
+      });
     expect(counts()).to.deep.equal([1, 1, 1]);
     owned.cutBehind(99);
     owned.applied(1);

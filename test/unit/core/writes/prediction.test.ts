@@ -126,12 +126,12 @@ describe("the digest that prep predicts", () => {
     expect(children()).to.deep.equal({ children: ["zookeeper"] });
   });
 
-  it("stays right while a session with too many ephemerals for one transaction is emptied", () => {
+  it("stays right when a closeSession cannot list all ephemerals, and lists one for each parent", () => {
     // Four for the length of each, and ten letters of two bytes behind the slash.
     const pathBytes = 4 + 1 + 20;
-    for (const [count, emptiedCount] of [
-      [16, 0],
-      [17, 17],
+    for (const [count, listedCount] of [
+      [16, 16],
+      [17, 1],
     ]) {
       const harness = new CoreHarness({ prep: { txnBytesMax: 16 * pathBytes } });
       const client = harness.session();
@@ -145,24 +145,20 @@ describe("the digest that prep predicts", () => {
       expect(harness.server.tree.ephemeralsCount).to.equal(0);
       followDigests(harness, plainPrep);
       const ops = harness.log.map(({ body }) => readTxn(new JuteReader(new Uint8Array(body))).op);
-      const emptied = ops.flatMap((op) => (op.type === OpCode.multi ? op.record : []));
       const named = ops.flatMap((op) =>
         op.type === OpCode.closeSession ? (op.record?.paths2Delete ?? []) : [],
       );
-      expect([emptied.length, named.length]).to.deep.equal([emptiedCount, count - emptiedCount]);
+      expect(named).to.have.length(listedCount);
     }
   });
 
-  it("keeps nodes that other sessions have recreated while the session was emptied", () => {
+  it("keeps nodes that other sessions have recreated after a closeSession that does not list them", () => {
     const harness = new CoreHarness({ prep: { txnBytesMax: 48 } });
     const [client, other] = [harness.session(), harness.session()];
     const paths = Array.from({ length: 9 }, (_, i) => `/${i}`);
     for (const path of paths) client.create(path, null, 1);
     client.send(OpCode.closeSession, {});
-    harness.logged(harness.lastAppendedZxid);
-    const left = harness.server.tree.ephemeralsOf(client.sessionId);
-    expect(left.length).to.be.within(2, 8);
-    const [kept, gone] = left.slice(-2);
+    const [kept, gone] = paths;
     for (const path of [kept, gone]) other.send(OpCode.delete, { path, version: -1 });
     other.send(OpCode.create, { path: kept, data: null, acl: openAcl, flags: 0 });
     harness.settle();
