@@ -101,6 +101,8 @@ export class RequestThrottle {
     const { throttledOpWaitTimeMs } = this.#settings;
     if (throttledOpWaitTimeMs <= 0 || nowMs - request.queueTimeMs <= throttledOpWaitTimeMs) return false;
     const { type } = request;
+    // DIFFERS: ZooKeeper also rejects setWatches. Clients ignore that error and keep waiting for events.
+    if (type === OpCode.setWatches || type === OpCode.setWatches2) return false;
     return type !== OpCode.ping && type !== OpCode.createSession && type !== OpCode.closeSession;
   }
 }

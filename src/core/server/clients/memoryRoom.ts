@@ -29,6 +29,8 @@ const tableGrowthBytes = 72;
 const heapBytesPerWatchByte = 32;
 /** While memory is short: maximum size, in bytes, of the setWatches of a client that has reconnected. */
 const returningBytesMax = 64 * 1024;
+/** Eight setWatches requests of the size at which the Java and Go clients split their watches. */
+const watchHeadroomBytes = 8 * 128 * 1024;
 /**
  * While memory is short: maximum length of all identities of one connection. Clients need less, and this much
  * cannot fill the heap.
@@ -87,14 +89,25 @@ export class MemoryRoom {
 
   /**
    * Whether a client that has reconnected may set its watches again. The request that lists them has `bytes`
-   * bytes.
+   * bytes. `hasAdvanced`: the connection has already received a later zxid than the one in the request. A
+   * rejection would have to take that zxid back, so the request is admitted unless memory is full.
    */
-  admitsReturning(bytes: number, pathCount: number): boolean {
-    const isSmall = this.#level === "enough" || (this.#level === "short" && bytes <= returningBytesMax);
-    if (isSmall && bytes * heapBytesPerWatchByte < this.#spareBytes && this.#fits(pathCount)) return true;
+  admitsReturning(bytes: number, pathCount: number, hasAdvanced: boolean): boolean {
+    const isAllowed =
+      this.#level === "enough" || (this.#level === "short" && (hasAdvanced || bytes <= returningBytesMax));
+    if (isAllowed && this.#fitsWatches(bytes, pathCount)) return true;
     const message = "memory is short: clients that come back with many watches are disconnected";
     this.#reports.report("setWatches", message);
     return false;
+  }
+
+  /** Whether memory is so plentiful that the next few setWatches requests will be admitted. */
+  hasWatchHeadroom(pathCount: number): boolean {
+    return this.#level === "enough" && this.#fitsWatches(watchHeadroomBytes, 2 * pathCount);
+  }
+
+  #fitsWatches(bytes: number, pathCount: number): boolean {
+    return bytes * heapBytesPerWatchByte < this.#spareBytes && this.#fits(pathCount);
   }
 
   admitsConnection(): boolean {

@@ -8,7 +8,7 @@ import { beginReply, endReply, failReply } from "../clients/replyFrame.ts";
 import type { AnsweredOps } from "../../stats/answeredOps.ts";
 import { HeldRequest, type ClientConnection } from "../clients/clientConnection.ts";
 import { LongReads, watchesAtOnceMax } from "./longReads.ts";
-import { WatchCatchUp } from "./watchRequests.ts";
+import { peekSetWatches, WatchCatchUp } from "./watchRequests.ts";
 import type { WatchSteps } from "../../watches/setWatches.ts";
 import type { ServedClients } from "../clients/servedClients.ts";
 import type { LocalSessionRequests } from "./localSessionRequests.ts";
@@ -21,6 +21,8 @@ interface Setting {
   /** Size of the request. */
   readonly bytes: number;
   readonly receivedMs: number;
+  /** The zxid for the reply, or null for the latest one. */
+  readonly replyZxid: bigint | null;
 }
 
 /** Answers reads from the applied tree: at once, or after the earlier writes of the same connection. */
@@ -89,6 +91,10 @@ export class ReadRequests {
   /**
    * Handles setWatches. If no other request of the connection waits, this may take several turns, in which
    * nothing is read from it.
+   *
+   * A client may split its watches over several requests. The Java and Go clients store the zxid of every
+   * reply, errors included, and ask only for later events after their next reconnect. So no reply may move
+   * that zxid past the events of a request that is then rejected.
    */
   #setWatches(
     connection: ClientConnection,
@@ -98,24 +104,45 @@ export class ReadRequests {
     receivedMs: number,
   ): void {
     const bytes = reader.remaining;
-    const { watches, memory } = this.#server;
-    if (!memory.admitsReturning(bytes, watches.data.pathCount))
-      return this.#refuseWatches(connection, xid, type, receivedMs);
+    const { watches, memory, lastProcessedZxid } = this.#server;
+    const { relativeZxid, hasOneTimeWatches } = peekSetWatches(reader);
+    const seenZxid = relativeZxid < lastProcessedZxid ? relativeZxid : lastProcessedZxid;
+    const hasAdvanced = seenZxid > 0n && connection.stats.lastZxid > seenZxid;
+    if (!memory.admitsReturning(bytes, watches.data.pathCount, hasAdvanced))
+      return this.#refuseWatches(connection, xid, type, receivedMs, seenZxid);
+    // DIFFERS: ZooKeeper always replies with its latest zxid.
+    const replyZxid = hasOneTimeWatches && !hasAdvanced && this.#mayRejectNextWatches() ? seenZxid : null;
     const steps = this.#catchUp.begin(connection, type, reader);
-    this.#settings.set(connection, { xid, type, steps, bytes, receivedMs });
+    this.#settings.set(connection, { xid, type, steps, bytes, receivedMs, replyZxid });
     // Pausing the connection does not stop requests that are already in the request throttle's queue.
     const isLast = connection.waitingCount === 0 && this.#server.options.requestThrottle.maxRequests <= 0;
     this.#setSome(connection, isLast ? watchesAtOnceMax : Infinity);
   }
 
+  /** Whether memory or a configured limit may close a connection before its next setWatches is handled. */
+  #mayRejectNextWatches(): boolean {
+    const { memory, watches, options, queue } = this.#server;
+    const hasLimit = options.largeRequestThresholdBytes > 0 || queue.active;
+    return hasLimit || !memory.hasWatchHeadroom(watches.data.pathCount);
+  }
+
   /**
    * Refuses a setWatches and closes the connection. Clients ignore the error of setWatches and would wait for
-   * events that never come.
+   * events that never come. The reply carries `seenZxid`, so that the next attempt starts there even if an
+   * earlier reply carried a later zxid.
    */
-  #refuseWatches(connection: ClientConnection, xid: number, type: number, receivedMs: number): void {
-    const { lastProcessedZxid, replies, connections } = this.#server;
-    const mark = beginReply(connection.out, xid, lastProcessedZxid, ErrorCode.QUOTAEXCEEDED);
+  #refuseWatches(
+    connection: ClientConnection,
+    xid: number,
+    type: number,
+    receivedMs: number,
+    seenZxid: bigint,
+  ): void {
+    const { replies, connections } = this.#server;
+    const mark = beginReply(connection.out, xid, seenZxid, ErrorCode.QUOTAEXCEEDED);
     endReply(connection.out, mark);
+    // Drops the requests that wait in the throttle's queue. Their replies would carry the latest zxid.
+    connection.invalid = true;
     replies.sent(connection, mark, xid, type, this.#ops.of(type), receivedMs, false);
     connections.close(connection, "memory is short");
   }
@@ -126,7 +153,7 @@ export class ReadRequests {
     if (setting === undefined) return true;
     const { lastProcessedZxid, replies, connections } = this.#server;
     const { out } = connection;
-    const { xid, type, steps, bytes, receivedMs } = setting;
+    const { xid, type, steps, bytes, receivedMs, replyZxid } = setting;
     const err = connection.stale ? ErrorCode.OK : this.#catchUp.goOn(connection, steps, countMax);
     this.long.watchesSet(bytes, countMax);
     if (err === null) {
@@ -139,9 +166,13 @@ export class ReadRequests {
     this.#settings.delete(connection);
     if (connection.stale) return true;
     // The missed events are already in the outbox, before the reply.
-    const mark = beginReply(out, xid, lastProcessedZxid, err);
+    const mark = beginReply(out, xid, replyZxid ?? lastProcessedZxid, err);
     endReply(out, mark);
+    const { stats } = connection;
+    const { packetsSent } = stats;
     replies.sent(connection, mark, xid, type, this.#ops.of(type), receivedMs, false);
+    // `sent` records the latest zxid, and may also answer requests that waited in the throttle's queue.
+    if (replyZxid !== null && stats.packetsSent === packetsSent + 1) stats.lastZxid = replyZxid;
     return true;
   }
 

@@ -36,6 +36,25 @@ export function answerWatchRequest(
   return err;
 }
 
+/** The start of a setWatches or setWatches2 request. */
+interface SetWatchesPrefix {
+  /** The last zxid that the client had seen when it reconnected; 0 if the request is too short. */
+  readonly relativeZxid: bigint;
+  /** False if the request lists only persistent watches, for which no missed events are sent. */
+  readonly hasOneTimeWatches: boolean;
+}
+
+/** Reads the start of a setWatches without decoding its paths or moving the reader. */
+export function peekSetWatches(reader: JuteReader): SetWatchesPrefix {
+  if (reader.remaining < 20) return { relativeZxid: 0n, hasOneTimeWatches: false };
+  const { position } = reader;
+  const relativeZxid = reader.readLong();
+  // The counts of data, exist and child watches are adjacent as long as the lists are empty.
+  const hasOneTimeWatches = reader.readInt() > 0 || reader.readInt() > 0 || reader.readInt() > 0;
+  reader.position = position;
+  return { relativeZxid, hasOneTimeWatches };
+}
+
 /**
  * Handles setWatches: sets the watches of a client that has reconnected, and sends the events it has missed.
  */
