@@ -48,6 +48,8 @@ export class MasterFinder {
   /** The state of the leader at its election. */
   #votedFor: StateSummary = { currentEpoch: -1, lastZxid: 0n };
   #isAhead = false;
+  /** The version of the last uncommitted configuration that came in a NEWLEADER; 0 if none did. */
+  #proposedConfigVersion = 0n;
   /**
    * Number of connections to a leader, since this server last served clients, that ended before it could
    * serve.
@@ -113,6 +115,7 @@ export class MasterFinder {
         isDamaged: history.data.damage !== null,
         leader: { currentEpoch: Number(vote.peerEpoch), lastZxid: vote.zxid },
         configVersion: committed.version,
+        proposedConfigVersion: this.#proposedConfigVersion,
       },
       { tickTimeMs, initLimit, syncLimit, connectLimit, connectDelayMs },
       juteLengthMax,
@@ -171,6 +174,7 @@ export class MasterFinder {
     const { config, ports } = this.#parts;
     const isEstablished = learner.server !== null;
     if (!isEstablished) this.#vainCalls++;
+    this.#proposedConfigVersion = learner.proposedConfigVersion ?? this.#proposedConfigVersion;
     this.#isAhead = !isEstablished && this.#wasAheadOf(learner.epoch);
     if (learner.isConnected) this.#misfits.leftBy(learner.master.sid, config.committed, learner.isAnswered);
     this.#learner = null;

@@ -64,7 +64,6 @@ export class ObserverMasterRole {
         report: (level, message) => this.#ports.report(level, message),
         lastProcessedZxid: () => data.lastZxid,
         committedConfig: () => this.#config.committed,
-        lastSeenConfig: () => this.#config.lastSeen,
         toLeader: (packet) => learner.send(packet),
         awaitSync: (answer) => server.learnerWrites?.syncs.await(answer),
         isSession: (sessionId) => server.timeouts.has(sessionId),

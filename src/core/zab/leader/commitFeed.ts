@@ -88,12 +88,34 @@ export class CommitFeed {
     const server = this.#server();
     if (server === null || !learner.isParticipant) return;
     server.writePath.broughtBack(learner.sid, reachedZxid);
+    this.#proposeOutstanding(learner, reachedZxid);
+  }
+
+  /** Sends the proposals that were deferred until NEWLEADER. See `#isDeferred`. */
+  newLeaderSent(learner: ConnectedLearner): void {
+    const { pendingZxid } = this.#reconfigurations;
+    if (pendingZxid !== null && learner.isParticipant) this.#proposeOutstanding(learner, pendingZxid - 1n);
+  }
+
+  #proposeOutstanding(learner: ConnectedLearner, afterZxid: bigint): void {
     const now = this.#nowMs();
-    for (const { zxid, data } of server.writePath.outstanding())
-      if (zxid > reachedZxid && data !== null) this.#propose(learner, zxid, data, now);
+    for (const { zxid, data } of this.#server()?.writePath.outstanding() ?? [])
+      if (zxid > afterZxid && data !== null) this.#propose(learner, zxid, data, now);
+  }
+
+  /**
+   * A pending reconfiguration, and every proposal after it, must reach a learner after NEWLEADER. A ZooKeeper
+   * follower replaces its last seen configuration with the one in NEWLEADER (Learner.syncWithLeader), so it
+   * would otherwise acknowledge a reconfiguration that it ignores in the next election.
+   */
+  #isDeferred(learner: ConnectedLearner, zxid: bigint): boolean {
+    if (learner.phase !== "syncing") return false;
+    const { pendingZxid } = this.#reconfigurations;
+    return pendingZxid !== null && zxid >= pendingZxid;
   }
 
   #propose(learner: ConnectedLearner, zxid: bigint, data: Uint8Array, now: number): void {
+    if (this.#isDeferred(learner, zxid)) return;
     learner.proposed(zxid, now);
     this.#learners.send(learner, PacketType.PROPOSAL, zxid, data);
   }
@@ -128,6 +150,12 @@ export class CommitFeed {
    */
   #activate(zxid: bigint, data: Uint8Array): void {
     const designatedLeader = this.#reconfigurations.finish();
+    // Learners that are still syncing need the deferred proposals before the commit.
+    for (const learner of this.#learners) {
+      if (learner.phase !== "syncing" || !learner.isForwarding || !learner.isParticipant) continue;
+      this.#propose(learner, zxid, data, this.#nowMs());
+      this.#proposeOutstanding(learner, zxid);
+    }
     const writePath = this.#server()?.writePath;
     writePath?.useQuorum(this.#reconfigurations.quorum);
     if (designatedLeader !== this.#sid) writePath?.stopCommitting();

@@ -310,7 +310,11 @@ export class Leader {
     return {
       epoch: () => this.#agreement.epoch,
       lastProcessedZxid: () => this.#server?.lastProcessedZxid ?? this.#setup.lastZxid,
-      lastSeenConfig: () => this.#reconfigurations.lastSeen,
+      // A new leader commits the configuration that it has inherited before it sends UPTODATE. DIFFERS: an
+      // established ZooKeeper leader also sends its last seen configuration, which may never be committed.
+      newLeaderConfig: () =>
+        this.#server === null ? this.#reconfigurations.lastSeen : this.#reconfigurations.committed,
+      newLeaderSent: (learner) => this.#feed.newLeaderSent(learner),
       forwarding: (learner, reachedZxid) => {
         if (learner.isParticipant) this.#needsOracle(false);
         this.#feed.forwarding(learner, reachedZxid);

@@ -18,7 +18,10 @@ export interface CatchUpSource {
   epoch(): number;
   /** The last zxid that is applied to its tree. */
   lastProcessedZxid(): bigint;
-  lastSeenConfig(): QuorumConfig;
+  /** The configuration for NEWLEADER. Learners activate it on UPTODATE, so it must be committed by then. */
+  newLeaderConfig(): QuorumConfig;
+  /** NEWLEADER has been queued for the learner. */
+  newLeaderSent?(learner: ConnectedLearner): void;
   /** The learner gets all proposals and commits from now on. It already has those up to `reachedZxid`. */
   forwarding?(learner: ConnectedLearner, reachedZxid: bigint): void;
   /** The learner has received a piece of what it lacks. */
@@ -164,9 +167,10 @@ export class LearnerCatchUp {
     this.#histories.release(learner);
     this.#throttler.sent(learner);
     this.#learners.renewDeadline(learner);
-    const { text: configText } = this.#source.lastSeenConfig();
+    const { text: configText } = this.#source.newLeaderConfig();
     const text = new JuteWriter(configText.length);
     text.writeText(configText);
     this.#learners.send(learner, PacketType.NEWLEADER, zxidOf(this.#source.epoch(), 0), text.view());
+    this.#source.newLeaderSent?.(learner);
   }
 }

@@ -170,6 +170,11 @@ export class Reconfigurations implements Ensemble {
     return joint;
   }
 
+  /** The zxid of the pending reconfiguration, or null if there is none. */
+  get pendingZxid(): bigint | null {
+    return this.#pending?.zxid ?? null;
+  }
+
   /** Whether the transaction is the pending reconfiguration. */
   isPending(zxid: bigint): boolean {
     return this.#pending?.zxid === zxid;

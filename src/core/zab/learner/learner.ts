@@ -141,6 +141,11 @@ export class Learner implements LeaderLink, SyncingLearner, BroadcastEffects {
     return this.#sync.epoch;
   }
 
+  /** See `LearnerSync.proposedConfigVersion`. */
+  get proposedConfigVersion(): bigint | null {
+    return this.#sync.proposedConfigVersion;
+  }
+
   /** Whether the leader has sent its epoch. */
   get isAnswered(): boolean {
     return this.epoch !== 0;

@@ -1,5 +1,5 @@
 import { JuteError } from "../../../../protocol/jute/juteError.ts";
-import { epochOf, formatHex, zxidOf } from "../../../../protocol/longs.ts";
+import { counterOf, epochOf, formatHex, zxidOf } from "../../../../protocol/longs.ts";
 import {
   AckEpoch,
   ActivateInfo,
@@ -58,7 +58,7 @@ export class LearnerSync {
   #isDirty = false;
   /** The zxid of the snapshot that the leader has sent; null if it sent none. */
   #snapshotZxid: bigint | null = null;
-  /** The configuration in NEWLEADER. It is in force after UPTODATE. */
+  /** The configuration in NEWLEADER. It is in force after UPTODATE, unless it is only proposed. */
   #leaderConfig: QuorumConfig | null = null;
 
   constructor(state: LearnerState, history: SyncHistory, learner: SyncingLearner) {
@@ -87,6 +87,14 @@ export class LearnerSync {
   /** Whether the leader has sent a snapshot. */
   get hasSnapshot(): boolean {
     return this.#snapshotZxid !== null;
+  }
+
+  /** The version of the configuration in NEWLEADER if it is not committed yet; otherwise null. */
+  get proposedConfigVersion(): bigint | null {
+    const version = this.#leaderConfig?.version ?? 0n;
+    // The leader commits an inherited or initial configuration before UPTODATE, without a transaction.
+    if (epochOf(version) !== this.#epoch || counterOf(version) === 0) return null;
+    return version > this.#received.committedZxid ? version : null;
   }
 
   /** Whether the packets that wait have reached the limit. */
@@ -298,9 +306,7 @@ export class LearnerSync {
     if (refusal !== null) return this.#fail(refusal);
     // The leader waits for an ACK of each proposal that it has sent after NEWLEADER.
     if (isRepeated && this.#phase === "ready" && this.#state.isParticipant)
-      return this.#send(PacketType.ACK, zxid, null);
-    const config = isRepeated ? null : this.#received.configOf(zxid);
-    if (config !== null) this.#learner.see(config);
+      this.#send(PacketType.ACK, zxid, null);
   }
 
   #commit(zxid: bigint): void {
@@ -327,6 +333,12 @@ export class LearnerSync {
     // A leader before ZooKeeper 3.5 sends no configuration.
     if (data !== null && data.length > 1) {
       this.#leaderConfig = readConfig(data);
+      // ZooKeeper and earlier Zabra releases send a proposed configuration in place of the committed one.
+      // This server may have missed the committed one, and must not hold the new history without it. The
+      // leader's vote carries it, so one more election is enough.
+      const proposed = this.proposedConfigVersion;
+      if (proposed !== null && proposed !== this.#state.proposedConfigVersion)
+        return this.#fail(`the leader's configuration ${proposed.toString(16)} is not committed yet`);
       this.#learner.see(this.#leaderConfig);
     }
     const committed = this.#received.takeCommitted();
@@ -351,7 +363,9 @@ export class LearnerSync {
 
   #onUpToDate(): void {
     if (this.#phase !== "ready") return this.#fail("UPTODATE came before NEWLEADER");
-    if (this.#leaderConfig !== null) this.#activate(this.#leaderConfig, null, zxidOf(this.#epoch, 0));
+    // DIFFERS: ZooKeeper also activates a configuration that is only proposed, and spreads it in its votes.
+    if (this.#leaderConfig !== null && this.proposedConfigVersion === null)
+      this.#activate(this.#leaderConfig, null, zxidOf(this.#epoch, 0));
     if (this.#isOver()) return;
     this.#phase = "over";
     this.#ack();

@@ -42,6 +42,11 @@ export class ReceivedTxns {
     return this.#committedCount;
   }
 
+  /** The zxid of the last transaction that the leader has sent as committed, or that the learner keeps. */
+  get committedZxid(): bigint {
+    return this.#committedZxid;
+  }
+
   /** All that are not taken yet. */
   get all(): readonly Proposed[] {
     return this.#txns;

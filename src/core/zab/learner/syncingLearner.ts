@@ -22,6 +22,11 @@ export interface LearnerState {
   readonly leader: StateSummary;
   /** The version of its committed configuration. */
   readonly configVersion: bigint;
+  /**
+   * The version of an uncommitted configuration that this server knew of before its last election, if any.
+   * The leader's vote in that election carried the configuration that it would replace.
+   */
+  readonly proposedConfigVersion?: bigint;
 }
 
 /** The learner that is brought up to date. These calls must not call back. */

@@ -32,7 +32,6 @@ export interface MasteringFollower extends Pick<RoleOwner, "report"> {
   /** The last zxid that is applied to the follower's tree. */
   lastProcessedZxid(): bigint;
   committedConfig(): QuorumConfig;
-  lastSeenConfig(): QuorumConfig;
   /** Passes a packet on to the leader. Its bytes are valid during the call only. */
   toLeader(packet: QuorumPacket): void;
   /**
@@ -101,7 +100,7 @@ export class ObserverMaster {
     this.#catchUp = new LearnerCatchUp(setup, history, follower, nowMs, this.learners, {
       epoch: () => setup.epoch,
       lastProcessedZxid: () => follower.lastProcessedZxid(),
-      lastSeenConfig: () => follower.lastSeenConfig(),
+      newLeaderConfig: () => follower.committedConfig(),
     });
     this.#places = new SessionPlaces((place, id) => place?.isClosed !== true && follower.isSession(id));
   }

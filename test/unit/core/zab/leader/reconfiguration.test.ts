@@ -118,6 +118,62 @@ describe("a leader whose ensemble is reconfigured", () => {
     expect(subject.core.server.lastProcessedZxid).to.equal(firstWrite + 2n);
   });
 
+  describe("while a learner is syncing", () => {
+    /** Server 4 receives its data slowly. A write, a reconfiguration and another write are in flight. */
+    function withSyncingLearner(startsFirst: boolean): ReturnType<typeof changeable> & {
+      four: ConnectedLearner;
+    } {
+      const members = changeable();
+      const { subject } = members;
+      subject.isSlow = true;
+      const four = subject.call(4n);
+      const start = (): void =>
+        subject.send(four, PacketType.ACKEPOCH, epochZxid + 1n, AckEpoch.encode({ currentEpoch: 1 }));
+      if (startsFirst) start();
+      subject.write("/before");
+      ask(subject, { joiningServers: line(4) });
+      subject.write("/after");
+      if (!startsFirst) start();
+      return { ...members, four };
+    }
+
+    /** The packets after LEADERINFO and DIFF, and the configuration version in NEWLEADER. */
+    function finishSync(subject: Subject, learner: ConnectedLearner): { order: string[]; version: bigint } {
+      subject.streams.get(learner)?.finish();
+      const packets = subject.sent(learner).slice(2);
+      const text = packets.find(({ type }) => type === PacketType.NEWLEADER)?.data ?? none;
+      const { version } = QuorumConfig.fromText(Buffer.from(text).toString());
+      return { order: activation(packets), version };
+    }
+
+    it("sends the committed configuration in NEWLEADER, and the pending one after it", () => {
+      for (const startsFirst of [true, false]) {
+        const { subject, four } = withSyncingLearner(startsFirst);
+        expect(finishSync(subject, four)).to.deep.equal({
+          order: ["PROPOSAL 2", "NEWLEADER 0", "PROPOSAL 3", "PROPOSAL 4"],
+          version: epochZxid,
+        });
+      }
+    });
+
+    it("sends the deferred proposals once if the reconfiguration commits before NEWLEADER", () => {
+      const { subject, two, three, four } = withSyncingLearner(true);
+      subject.core.logged(firstWrite + 1n);
+      for (const follower of [two, three]) subject.send(follower, PacketType.ACK, firstWrite + 1n);
+      expect(finishSync(subject, four)).to.deep.equal({
+        order: [
+          "PROPOSAL 2",
+          "COMMIT 2",
+          "PROPOSAL 3",
+          "PROPOSAL 4",
+          "COMMITANDACTIVATE 3 led by 1",
+          "NEWLEADER 0",
+        ],
+        version: firstWrite + 1n,
+      });
+    });
+  });
+
   it("names the voter with the longest log as leader if it leaves itself, and then commits nothing more", () => {
     const { subject, two, three } = changeable();
     const observer = subject.learner(9n, false);

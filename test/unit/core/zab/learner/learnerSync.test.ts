@@ -420,6 +420,56 @@ describe("a learner until it is up to date", () => {
     expect(subject.said()).to.deep.equal(["activate 200000000", "ACK 200000000", "serve with , 0 committed"]);
   });
 
+  describe("when NEWLEADER carries a configuration of the current epoch", () => {
+    const version = zxidOf(2, 5);
+    const text = "version=200000005";
+
+    /** A learner that has a snapshot from just before the reconfiguration, and its proposal. */
+    function withProposal(state: Partial<LearnerState>): Subject {
+      const subject = new Subject(state).led().take(PacketType.SNAP, version - 1n);
+      subject.take(PacketType.PROPOSAL, version, reconfig(version, text)).said();
+      return subject;
+    }
+
+    it("stores nothing until an election has supplied the committed configuration", () => {
+      const subject = withProposal({}).take(PacketType.NEWLEADER, zxidOf(2, 0), Buffer.from(text));
+      expect(subject.said()).to.deep.equal([
+        "fail, dirty: the leader's configuration 200000005 is not committed yet",
+      ]);
+      expect(subject.sync.proposedConfigVersion).to.equal(version);
+    });
+
+    it("does not activate it on UPTODATE while it is only proposed", () => {
+      const subject = withProposal({ proposedConfigVersion: version });
+      subject.take(PacketType.NEWLEADER, zxidOf(2, 0), Buffer.from(text)).said();
+      subject.take(PacketType.UPTODATE, -1n);
+      expect(subject.said()).to.deep.equal(["ACK 200000000", "serve with 200000005, 0 committed"]);
+    });
+
+    it("does not activate it on an observer, which gets no proposal", () => {
+      const subject = new Subject({ isParticipant: false, proposedConfigVersion: version }).led();
+      subject.take(PacketType.SNAP, version - 1n).take(PacketType.NEWLEADER, zxidOf(2, 0), Buffer.from(text));
+      subject.said();
+      subject.take(PacketType.UPTODATE, -1n);
+      expect(subject.said()).to.deep.equal(["ACK 200000000", "serve with , 0 committed"]);
+    });
+
+    it("activates it on UPTODATE if its commit came in the snapshot or after it", () => {
+      const inSnapshot = new Subject().led().take(PacketType.SNAP, version);
+      for (const subject of [inSnapshot, withProposal({}).take(PacketType.COMMIT, version)]) {
+        subject.take(PacketType.NEWLEADER, zxidOf(2, 0), Buffer.from(text)).take(PacketType.UPTODATE, -1n);
+        expect(subject.said()).to.include("activate 200000005");
+      }
+    });
+  });
+
+  it("does not replace its last seen configuration with a proposal that it has not logged", () => {
+    const subject = new Subject().led().take(PacketType.SNAP, zxidOf(2, 4));
+    subject.said();
+    subject.take(PacketType.PROPOSAL, zxidOf(2, 5), reconfig(zxidOf(2, 5), "version=200000005"));
+    expect(subject.said()).to.deep.equal([]);
+  });
+
   it("leaves a leader whose configuration gives it another role", () => {
     const subject = new Subject().led();
     subject.mustLeave = true;

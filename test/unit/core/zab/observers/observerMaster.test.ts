@@ -58,7 +58,6 @@ class Subject {
       },
       lastProcessedZxid: () => this.lastZxid,
       committedConfig: () => config,
-      lastSeenConfig: () => config,
       toLeader: (packet) => void this.toLeader.push(packet),
       awaitSync: (answer) => void this.syncs.push(answer),
       isSession: () => true,
