@@ -23,7 +23,8 @@ const fileBytesMax = 64;
  *
  * currentEpoch may be older than the newest transaction, if a learner was stopped before it could write the
  * new epoch. A server with a transaction of an epoch has everything before it, so the new epoch is written
- * now. DIFFERS: Apache refuses to start. Throws ZabraError if the files contradict each other.
+ * now. DIFFERS: Apache refuses to start. A currentEpoch of 0 stays: it marks a member that has not
+ * synchronized since it lost data. Throws ZabraError if the files contradict each other.
  */
 export async function loadEpochs(
   disk: FileSystem,
@@ -46,7 +47,7 @@ export async function loadEpochs(
       `${directory}/${nameByKind.accepted}`,
       `says ${accepted}, and the newest transaction is ${formatHex(lastZxid)}`,
     );
-  if (ofZxid > current) {
+  if (ofZxid > current && current > 0) {
     await writeEpoch(fileSystem, directory, "current", ofZxid);
     return { accepted, current: ofZxid };
   }
@@ -56,6 +57,15 @@ export async function loadEpochs(
       `says ${current}, and ${nameByKind.accepted} beside it says ${accepted}`,
     );
   return { accepted, current };
+}
+
+/**
+ * Sets an existing currentEpoch to 0, because the member's logs are gone. The member then votes like an empty
+ * one until it has synchronized, even after a restart. acceptedEpoch is a promise, and stays.
+ */
+export async function resetCurrentEpoch(disk: FileSystem, directory: string): Promise<void> {
+  const epoch = await readEpoch(nameFaults(disk, "DISK_FAULT"), directory, "current");
+  if (epoch !== null && epoch > 0) await writeEpoch(disk, directory, "current", 0);
 }
 
 /** Reads the epochs and writes nothing. Returns null if one is missing, or if they cannot be right. */

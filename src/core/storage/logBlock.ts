@@ -82,9 +82,9 @@ export class LogBlock {
   }
 
   /** Includes the header of the file. Called for the first block of a file, so that both are one write. */
-  beginFile(): void {
+  beginFile(previousZxid: bigint): void {
     this.#start = 0;
-    writeLogHeader(this.bytes);
+    writeLogHeader(this.bytes, previousZxid);
   }
 
   clear(): void {

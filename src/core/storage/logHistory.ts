@@ -3,6 +3,7 @@ import type { CommittedProposal } from "./committedLog.ts";
 import { heldBytesOf } from "./diskHistories.ts";
 import { snapshotZxid } from "./fileNames.ts";
 import type { FileSystem } from "./fileSystem.ts";
+import { readPreviousZxid } from "./logChain.ts";
 import { readLog } from "./logReader.ts";
 import { nameFaults } from "./diskErrors.ts";
 import { findFiles, listExisting, type StorageFolders } from "./findFiles.ts";
@@ -43,10 +44,15 @@ export async function readHistory(
   const unlogged = new Set(snapshots.map((each) => each.zxid).filter((at) => at > zxid && at <= untilZxid));
   const history: CommittedProposal[] = [];
   let bytesHeld = 0;
-  for (const { name } of needed) {
-    const file = await fileSystem.open(`${folders.logs}/${name}`, "r");
+  let isAfterBadEnd = false;
+  for (const log of needed) {
+    const file = await fileSystem.open(`${folders.logs}/${log.name}`, "r");
     try {
-      await readLog(file, juteLengthMax, (record, start, end) => {
+      // A log may have become corrupt since recovery, and the first zxid of an epoch would hide the gap.
+      const reached = history.at(-1)?.zxid ?? log.zxid;
+      const previousZxid = (await readPreviousZxid(file, log)) ?? (isAfterBadEnd ? log.zxid - 1n : reached);
+      if (previousZxid > reached) return null;
+      const scan = await readLog(file, juteLengthMax, (record, start, end) => {
         const at = recordZxid(record, start, end);
         if (at > untilZxid) throw new Enough();
         const last = history.at(-1)?.zxid ?? -1n;
@@ -59,6 +65,7 @@ export async function readHistory(
         if (bytesHeld > bytesMax) throw new Useless();
         history.push({ zxid: at, data: keep(record.subarray(start, end)) });
       });
+      isAfterBadEnd = scan.end.kind !== "end";
     } catch (error) {
       if (error instanceof Enough) break;
       if (error instanceof Useless) return null;

@@ -16,6 +16,8 @@ export interface LogScan {
 const chunkBytes = 1024 * 1024;
 /** Maximum number of bytes after the damage that are searched for good records. */
 const tailBytesMax = 64 * 1024 * 1024;
+/** Number of bytes after the last record that must be zeros. More than a lost block of a file system. */
+const paddingCheckBytes = 8 * 1024;
 
 /**
  * Reads a log record by record. `onRecord` gets each body as bytes[start, end), valid during the call, and
@@ -45,8 +47,11 @@ export async function readLog(
       window.advance(view.next);
     } else {
       const goodEnd = window.position;
-      const tail = view.kind === "end" ? noTail : await readTail(file, goodEnd, fileBytes, bodyBytesMax);
-      return { end: view, goodEnd, fileBytes, recordCount, tail };
+      const isHole =
+        view.kind === "end" && !(await window.startsWithZeros(Math.min(left, paddingCheckBytes)));
+      const end: LogEnd = isHole ? { kind: "zeroHead", length: 0 } : view;
+      const tail = end.kind === "end" ? noTail : await readTail(file, goodEnd, fileBytes, bodyBytesMax);
+      return { end, goodEnd, fileBytes, recordCount, tail };
     }
   }
 }
@@ -105,6 +110,11 @@ class Window {
   advance(next: number): void {
     this.position += next - this.at;
     this.at = next;
+  }
+
+  async startsWithZeros(count: number): Promise<boolean> {
+    if (this.end - this.at < count) await this.fill(count);
+    return isZero(this.bytes, this.at, Math.min(this.end, this.at + count));
   }
 
   /** Reads more, until at least `needed` bytes are in memory or the file ends. */

@@ -3,6 +3,7 @@ import type { RecoveryEvents, TxnSink } from "./storageInterfaces.ts";
 import { datasync, datasyncMeanwhile } from "./awaitDatasync.ts";
 import type { FileHandle, FileSystem } from "./fileSystem.ts";
 import { describeEnd } from "./txnLogFormat.ts";
+import { missingBeforeLog, readPreviousZxid } from "./logChain.ts";
 import { readLog, type LogScan } from "./logReader.ts";
 import type { LogFile, StorageFolders } from "./findFiles.ts";
 import { ZabraError } from "../zabraError.ts";
@@ -12,6 +13,12 @@ import { ZxidOrder } from "./zxidOrder.ts";
 /** For logs larger than this, in bytes, the progress is logged. */
 const largeLogBytes = 64 * 1024 * 1024;
 
+export interface ReplayOptions {
+  readonly juteLengthMax: number;
+  /** True for a member of an ensemble, which can get its data from a leader. */
+  readonly mayBeFilled?: boolean;
+}
+
 /**
  * Passes every transaction after zxid `snapshot` to the sink, in order. Truncates a torn end of the newest
  * log and syncs that log. Throws ZabraError if acknowledged transactions are damaged.
@@ -19,7 +26,7 @@ const largeLogBytes = 64 * 1024 * 1024;
 export async function replayLogs(
   fileSystem: FileSystem,
   folders: StorageFolders,
-  juteLengthMax: number,
+  { juteLengthMax, mayBeFilled = false }: ReplayOptions,
   logs: readonly LogFile[],
   snapshot: bigint,
   sink: TxnSink,
@@ -30,6 +37,7 @@ export async function replayLogs(
   while (first + 1 < logs.length && logs[first + 1].zxid <= snapshot + 1n) first++;
   const needed = logs.slice(first);
   const order = new ZxidOrder(snapshot, events.warn.bind(events));
+  let isAfterTornLog = false;
   for (const [i, log] of needed.entries()) {
     const path = `${folders.logs}/${log.name}`;
     const newest = i === needed.length - 1;
@@ -39,10 +47,16 @@ export async function replayLogs(
     const safe = newest ? datasyncMeanwhile(file) : Promise.resolve();
     let scan: LogScan;
     try {
+      const previousZxid = await readPreviousZxid(file, log);
+      if (previousZxid !== null && previousZxid > order.last)
+        throw missingBeforeLog(path, log, previousZxid, order.last);
+      if (isAfterTornLog && previousZxid === null && log.zxid > order.last + 1n) sink.onPossibleGap?.();
       scan = await readLog(file, juteLengthMax, (bytes, start, end, offset) => {
         if (order.isNew(bytes, start, end, path, offset)) sink.txn(bytes, start, end);
       });
+      if (scan.tail.hasWrongLength && (mayBeFilled || !newest)) throw damaged(path, scan, order.last);
       judge(scan, path, newest, order.last, events);
+      isAfterTornLog = scan.end.kind !== "end";
       await safe;
       if (newest) await cutTornEnd(file, scan);
     } finally {
@@ -71,26 +85,30 @@ async function cutTornEnd(file: FileHandle, scan: LogScan): Promise<void> {
 function judge(scan: LogScan, path: string, newest: boolean, lastZxid: bigint, events: RecoveryEvents): void {
   const verdict = judgeTail(scan.end, scan.tail);
   if (verdict === "clean") return;
-  const where = `log ${path} at offset ${scan.goodEnd} ${describeEnd(scan.end)}`;
-  // If transactions are missing after a torn end in an older log, the next zxid shows it. Apache continues in
-  // a new log after a torn end.
+  // Apache leaves a torn end in place and continues in a new log. If transactions are missing in between, the
+  // next zxid or the next log's header shows it. If Apache started an epoch in that log, only digests do.
   const older = !newest && neverWritten(scan);
-  if (verdict === "damaged" || older) throw damaged(where, path, scan, lastZxid);
+  if (verdict === "damaged" || older) throw damaged(path, scan, lastZxid);
   const bytes = scan.fileBytes - scan.goodEnd;
   const cut = newest ? `${bytes} bytes that were never acknowledged are cut off` : "its end is left out";
+  const where = describeLocation(path, scan);
   events.warn(`${where}, after transaction ${formatHex(lastZxid)}: torn by a crash, ${cut}`, {
     code: "TORN_LOG",
   });
 }
 
-function damaged(where: string, path: string, scan: LogScan, lastZxid: bigint): ZabraError {
+function describeLocation(path: string, { goodEnd, end }: LogScan): string {
+  return `log ${path} at offset ${goodEnd} ${describeEnd(end)}`;
+}
+
+function damaged(path: string, scan: LogScan, lastZxid: bigint): ZabraError {
   const { recordsBehind, firstZxidBehind, lastZxidBehind } = scan.tail;
   const behind =
     recordsBehind === 0
       ? ""
       : `, among them ${formatHex(firstZxidBehind)} to ${formatHex(lastZxidBehind)}, which are whole`;
   return new ZabraError(
-    where,
+    describeLocation(path, scan),
     `the transactions after ${formatHex(lastZxid)} are at risk${behind}. Restore the file from a backup or ` +
       `another server, or look at it with: zabra txnlog ${path}`,
     { code: "DAMAGED_LOG", file: path, offset: scan.goodEnd, zxid: lastZxid },

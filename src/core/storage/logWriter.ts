@@ -4,6 +4,7 @@ import { asError } from "../thrown.ts";
 import type { FileHandle, FileSystem } from "./fileSystem.ts";
 import { logName } from "./fileNames.ts";
 import { LogBlock, Lane } from "./logBlock.ts";
+import { previousZxidForHeader } from "./logChain.ts";
 import { logHeaderBytes, paddedSize } from "./txnLogFormat.ts";
 import { openNewLog } from "./openNewLog.ts";
 
@@ -106,6 +107,8 @@ export class LogWriter {
   #idle: (() => void) | null = null;
   /** The last transaction that `onSynced` has reported. */
   #syncedZxid = -1n;
+  /** The last zxid in the snapshots and logs that precede this writer's first log; 0 if unknown. */
+  baseZxid = 0n;
 
   constructor(fileSystem: FileSystem, options: LogWriterOptions, events: LogWriterEvents) {
     this.#fileSystem = fileSystem;
@@ -121,6 +124,11 @@ export class LogWriter {
       (lane) => this.#sync(lane),
       (lane, error) => this.#synced(lane, error),
     );
+  }
+
+  /** The last zxid that is on disk. */
+  get lastZxid(): bigint {
+    return this.#syncedZxid === -1n ? this.baseZxid : this.#syncedZxid;
   }
 
   /** Number of transactions that are not on disk yet. */
@@ -254,7 +262,7 @@ export class LogWriter {
     this.#writtenTo = 0;
     this.#fileSize = logHeaderBytes;
     this.#reportedSize = 0;
-    block.beginFile();
+    block.beginFile(previousZxidForHeader(this.lastZxid, block.firstZxid));
     this.#write(lane, file);
   }
 

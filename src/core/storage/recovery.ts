@@ -2,6 +2,7 @@ import { readableBytesMax } from "../readableBytes.ts";
 import { counterOf, formatHex } from "../../../protocol/longs.ts";
 import type { RecoveryEvents, SnapshotSink, TxnSink } from "./storageInterfaces.ts";
 import { datasyncMeanwhile } from "./awaitDatasync.ts";
+import { resetCurrentEpoch } from "./epochFiles.ts";
 import type { FileSystem } from "./fileSystem.ts";
 import { replayLogs } from "./logReplay.ts";
 import { nameByContent, warnOfUnnamedSnapshot } from "./misnamedSnapshots.ts";
@@ -37,6 +38,8 @@ export interface Recovered {
   readonly snapshotZxid: bigint | null;
   /** Number of transactions that were replayed after the snapshot. */
   readonly txnCount: number;
+  /** Whether the operator had created the file `initialize`, which recovery deletes. */
+  readonly hadInitializeFile: boolean;
 }
 
 /** Maximum number of snapshots that are tried, newest first (FileSnap). */
@@ -61,6 +64,8 @@ export async function recover(
 ): Promise<Recovered> {
   const files = await findFiles(disk, folders, options.datadirAutocreate);
   const fileSystem = nameFaults(disk, "DISK_FAULT");
+  const hasLostData = files.hasNewLogFolder || files.snapshots.length + files.logs.length === 0;
+  if (hasLostData && options.mayBeFilled === true) await resetCurrentEpoch(disk, folders.snapshots);
   for (const name of files.unfinished) await fileSystem.remove(`${folders.snapshots}/${name}`);
   const logs = await dropEmptyNewestLog(fileSystem, folders, files.logs, events);
   const { file, failed, cutCount } = await loadNewest(
@@ -82,20 +87,20 @@ export async function recover(
       { code: "TORN_LOG" },
     );
   if (loaded !== null && loaded > 0n && files.hasNewLogFolder) warnOfNewLogFolder(folders, loaded, events);
-  const isToBegin = await takeInitializeFile(fileSystem, folders);
+  const hadInitializeFile = await takeInitializeFile(fileSystem, folders);
   if (loaded === null) {
-    const isDatabase = logs.length > 0 || isToBegin || mayBeginEmpty(folders, options, events);
+    const isDatabase = logs.length > 0 || hadInitializeFile || mayBeginEmpty(folders, options, events);
     snapshotSink.reset();
     snapshotSink.snapshotLoaded(0n);
     if (logs.length === 0) await warnOfUnnamedSnapshot(fileSystem, folders.snapshots, events);
-    if (!isDatabase) return { lastZxid: -1n, snapshotZxid: null, txnCount: 0 };
+    if (!isDatabase) return { lastZxid: -1n, snapshotZxid: null, txnCount: 0, hadInitializeFile };
   }
   const newer = failed.filter(({ zxid }) => zxid !== loaded);
   const fallback = new Fallback(newer, txnSink);
   const replayed = await replayLogs(
     fileSystem,
     folders,
-    options.juteLengthMax,
+    options,
     logs,
     loaded ?? 0n,
     newer.length === 0 ? txnSink : fallback,
@@ -106,7 +111,7 @@ export async function recover(
   fallback.check(folders, replayed.lastZxid);
   await fileSystem.syncDirectory(folders.snapshots);
   if (folders.logs !== folders.snapshots) await fileSystem.syncDirectory(folders.logs);
-  return { ...replayed, snapshotZxid: loaded };
+  return { ...replayed, snapshotZxid: loaded, hadInitializeFile };
 }
 
 /**
@@ -132,6 +137,10 @@ class Fallback implements TxnSink {
   txn(bytes: Uint8Array, start: number, end: number): void {
     this.#missing.delete(recordZxid(bytes, start, end));
     this.#sink.txn(bytes, start, end);
+  }
+
+  onPossibleGap(): void {
+    this.#sink.onPossibleGap?.();
   }
 
   check(folders: StorageFolders, lastZxid: bigint): void {

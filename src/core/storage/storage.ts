@@ -166,7 +166,9 @@ export class Storage implements ServerStorage {
     this.#isSnapshotAwaited = true;
     while (this.#snapshotUnderWay !== null) await this.#snapshotUnderWay;
     await this.#log.close();
+    const { lastZxid } = this.#log;
     this.#log = this.#newLog();
+    this.#log.baseZxid = lastZxid;
   }
 
   /**
@@ -176,7 +178,9 @@ export class Storage implements ServerStorage {
   async cutBehind(zxid: bigint): Promise<boolean> {
     await this.rest();
     const { folders, juteLengthMax } = this.#options;
-    return cutBehind(this.#tools.fileSystem, folders, juteLengthMax, zxid);
+    const isCut = await cutBehind(this.#tools.fileSystem, folders, juteLengthMax, zxid);
+    if (isCut) this.#log.baseZxid = zxid;
+    return isCut;
   }
 
   /** Reads transactions from the logs; see `readHistory`. */
@@ -208,6 +212,7 @@ export class Storage implements ServerStorage {
       inflater,
     );
     this.#snapshotZxid = recovered.snapshotZxid;
+    this.#log.baseZxid = recovered.lastZxid;
     this.#isWhole = true;
     return recovered;
   }
@@ -220,6 +225,7 @@ export class Storage implements ServerStorage {
     const name = snapshotName(source.zxid, snapshot.compression);
     const write = (): Promise<unknown> => this.#writeSnapshot(source, true);
     const kept = await replaceDamaged(this.#tools.fileSystem, folders, wallMs, name, write);
+    this.#log.baseZxid = source.zxid;
     this.#isWhole = true;
     await this.refreshSizes();
     return kept;
@@ -283,6 +289,7 @@ export class Storage implements ServerStorage {
     return {
       install: async () => {
         await ready.install();
+        this.#log.baseZxid = source.zxid;
         await this.#count(written, source.zxid);
       },
       remove: () => ready.remove(),

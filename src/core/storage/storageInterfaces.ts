@@ -56,6 +56,8 @@ export interface TxnSink {
   /** Number of transactions whose digest did not fit the tree after them. */
   readonly mismatchCount?: number;
   txn(bytes: Uint8Array, start: number, end: number): void;
+  /** Called if transactions may be missing before the next one, which only a digest can rule out. */
+  onPossibleGap?(): void;
   /** Makes all checks that were put off, because the start depends on them. */
   sumLate?(): void;
   /** Called after the last transaction. */

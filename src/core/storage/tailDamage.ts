@@ -6,6 +6,8 @@ export const sectorBytes = 512;
 /** TxnHeader: int64 clientId, int32 cxid, int64 zxid, int64 time, int32 type. */
 const bodyBytesMin = 32;
 const zxidInBody = 12;
+/** Offset of the length in the head of a record. */
+const lengthOffset = 8;
 /**
  * Maximum number of transactions in flight to the disk. For Apache this is one batch (zookeeper.maxBatchSize:
  * 1000); for Zabra it is the limit for all blocks together.
@@ -23,8 +25,10 @@ export interface TailFindings {
   readonly lastZxidBehind: bigint;
   /** Whether a whole sector, or the part of it that is in the damage, contains only zeros. */
   readonly sectorMissing: boolean;
-  /** Whether one flipped bit explains the bad record before the good ones, and no lost sector does. */
+  /** Whether one flipped bit explains the first bad record, and no lost sector does. */
   readonly isFlipped: boolean;
+  /** Whether the first bad record is complete except for its length, and no lost sector explains that. */
+  readonly hasWrongLength: boolean;
 }
 
 export const noTail: TailFindings = {
@@ -34,6 +38,7 @@ export const noTail: TailFindings = {
   lastZxidBehind: 0n,
   sectorMissing: false,
   isFlipped: false,
+  hasWrongLength: false,
 };
 
 /**
@@ -67,12 +72,23 @@ export function inspectTail(
     at = next;
   }
   const sectorMissing = hasMissingSector(bytes, damageEnd, fileOffset);
-  const wrong = recordsBehind === 0 ? [] : flippedPlaces(bytes.subarray(0, damageEnd));
-  const isFlipped = wrong.some((place) => {
-    const start = place - ((fileOffset + place) % sectorBytes);
+  const isInWrittenSector = (offset: number): boolean => {
+    const start = offset - ((fileOffset + offset) % sectorBytes);
     return !isZero(bytes, Math.max(0, start), Math.min(bytes.length, start + sectorBytes));
-  });
-  return { bytes: end, recordsBehind, firstZxidBehind, lastZxidBehind, sectorMissing, isFlipped };
+  };
+  const record = bytes.subarray(0, damageEnd);
+  const isFlipped = flippedPlaces(record).some(isInWrittenSector);
+  const hasWrongLength = hasValidBody(record) && isInWrittenSector(lengthOffset);
+  const behind = { recordsBehind, firstZxidBehind, lastZxidBehind };
+  return { bytes: end, ...behind, sectorMissing, isFlipped, hasWrongLength };
+}
+
+/** Whether these bytes are one record with a correct checksum and end mark, whatever its length says. */
+function hasValidBody(record: Uint8Array): boolean {
+  const bodyEnd = record.length - 1;
+  if (bodyEnd < recordHeadBytes + bodyBytesMin || record[bodyEnd] !== endOfRecord) return false;
+  const checksum = new DataView(record.buffer, record.byteOffset, recordHeadBytes).getBigUint64(0);
+  return checksum === BigInt(adler32(record, recordHeadBytes, bodyEnd));
 }
 
 /** Returns the end of the good record at `at`, or -1. */
@@ -135,14 +151,14 @@ export type TailVerdict = "clean" | "torn" | "damaged";
  * Distinguishes a write torn by a crash, which was never acknowledged, from damage to acknowledged
  * transactions.
  *
+ *     a flipped bit explains the bad record   damaged, although zeros in its data look like a missing sector
  *     no good records follow                  torn, unless a checksum is wrong and no sector is missing
- *     good records follow a flipped bit       damaged, although zeros in its data look like a missing sector
  *     good records follow, a sector missing   torn, if one unsynced batch can contain them all
  *     good records follow otherwise           damaged
  *
  * A write that was not synced may lose any of its sectors. In space that was never written before, these are
  * zeros. A length beyond the end of the file counts as torn otherwise, because Apache starts with it
- * (test/golden/disk/damaged_len_beyond).
+ * (test/golden/disk/damaged_len_beyond). Recovery accepts that only in a standalone server's newest log.
  */
 export function judgeTail(end: LogEnd, tail: TailFindings): TailVerdict {
   if (tail.isFlipped) return "damaged";
@@ -155,6 +171,7 @@ export function judgeTail(end: LogEnd, tail: TailFindings): TailVerdict {
     case "cutRecord":
       return "torn";
     case "zeroLength":
+    case "zeroHead":
     case "noEndMark":
       return tail.recordsBehind === 0 || oneBatch ? "torn" : "damaged";
     case "lostHeader":

@@ -2,19 +2,21 @@ import { readableBytesMax } from "../readableBytes.ts";
 import { adler32 } from "../../../protocol/checksums.ts";
 import { readInt32 } from "../znode/statLayout.ts";
 
-/** "ZKLG", the version, and a dbid of 0: 16 bytes. Readers only check the magic. */
+/** "ZKLG", the version, and a dbid: 16 bytes. Apache only checks the magic. */
 export const logMagic = 0x5a4b4c47;
 export const logHeaderBytes = 16;
+/** Offset of the dbid, which holds 0 or the last zxid before the log (`logChain.ts`). */
+export const previousZxidOffset = 8;
 /** int64 checksum, int32 length. */
 export const recordHeadBytes = 12;
 /** 'B', which follows each record. */
 export const endOfRecord = 0x42;
 
-export function writeLogHeader(target: Uint8Array): void {
+export function writeLogHeader(target: Uint8Array, previousZxid: bigint): void {
   const view = new DataView(target.buffer, target.byteOffset, target.byteLength);
   view.setInt32(0, logMagic);
   view.setInt32(4, 2);
-  view.setBigInt64(8, 0n);
+  view.setBigInt64(previousZxidOffset, previousZxid);
 }
 
 /**
@@ -39,6 +41,7 @@ export type LogEndKind =
   | "cutHead"
   | "cutRecord"
   | "zeroLength"
+  | "zeroHead" // zeros in place of a record's head, and data after them
   | "noEndMark"
   | "badChecksum"
   | "badLength";
@@ -121,6 +124,8 @@ export function describeEnd({ kind, length }: LogEnd): string {
       return `ends before a record of ${length} bytes does`;
     case "zeroLength":
       return "has a record with a checksum and no length";
+    case "zeroHead":
+      return "has zeros in place of a record, and data after them";
     case "noEndMark":
       return `has a record of ${length} bytes without its end mark`;
     case "badChecksum":

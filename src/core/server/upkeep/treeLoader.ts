@@ -46,6 +46,8 @@ export class TreeLoader implements SnapshotSink, TxnSink {
    * (spec/client.md#known-defects).
    */
   fitsDigest = true;
+  /** Whether the logs may lack transactions, and no digest has matched the tree since that point. */
+  hasPossibleGap = false;
   /** False while the tree is fuzzy: it already contains some of the transactions that are applied to it. */
   comparesDigests = true;
   /**
@@ -109,6 +111,7 @@ export class TreeLoader implements SnapshotSink, TxnSink {
     this.#snapshotDigest = null;
     this.#snapshotDoubt = null;
     this.fitsDigest = true;
+    this.hasPossibleGap = false;
     this.#loading = true;
   }
 
@@ -171,6 +174,10 @@ export class TreeLoader implements SnapshotSink, TxnSink {
     this.#compare(header.zxid, digest, header.type === OpCode.error);
   }
 
+  onPossibleGap(): void {
+    this.hasPossibleGap = true;
+  }
+
   /** Compares the nodes of the snapshot with its digest, if that was put off. */
   sumLate(): void {
     if (!this.#tree.owesDigests) return;
@@ -217,6 +224,7 @@ export class TreeLoader implements SnapshotSink, TxnSink {
     const fits = this.#tree.digestSum.is(expected);
     if (fits || !isOfError) this.fitsDigest = fits;
     if (fits) {
+      this.hasPossibleGap = false;
       this.#snapshotDoubt = null;
       return;
     }

@@ -151,6 +151,11 @@ describe("recovery of folders that Apache wrote", () => {
       }));
   }
 
+  it("reports a length beyond the end of the file as corruption on a member of an ensemble", async () => {
+    const { error } = await startCopy("damaged_len_beyond", { mayBeFilled: true });
+    expect(error?.code).to.equal("DAMAGED_LOG");
+  });
+
   it("names the complete transactions after the damage", async () => {
     const { error } = await startCopy("damaged_bad_crc_mid");
     expect(error?.message).to.include("0x6 to 0x9, which are whole");
