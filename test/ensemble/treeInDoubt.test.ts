@@ -3,7 +3,7 @@ import { join } from "node:path";
 import { expect } from "chai";
 import { adler32 } from "../../protocol/checksums.ts";
 import { connectClient } from "../client/nodeClient.ts";
-import { synced, TestEnsemble, type TestMember } from "./testEnsemble.ts";
+import { serving, synced, TestEnsemble, type TestMember } from "./testEnsemble.ts";
 
 const headerBytes = 16;
 
@@ -60,6 +60,19 @@ describe("members whose disk holds another tree than the digests say", function 
     await ensemble.start();
     expect((await ensemble.leader()).sid).to.equal(2);
     for (const member of ensemble.members) expect(await dataOn(member, "/a")).to.equal("agreed");
+  });
+
+  it("wait for a voter that is down, until the operator creates the file initialize", async () => {
+    await makeAndStop({ initLimit: 10 });
+    const [one, two] = ensemble.members;
+    for (const member of [one, two]) await change(member, "agreed", "astray");
+    const waits = one.says(/tree failed verification/);
+    await Promise.all([one.start(), two.start()]);
+    expect(await waits).to.include("create the file initialize");
+    await one.stop();
+    await writeFile(join(one.folder, "initialize"), "");
+    await Promise.all([serving(two), ensemble.start([one])]);
+    expect(await ensemble.leader()).to.equal(one);
   });
 
   it("lead all the same where nobody else can, and say so", async () => {

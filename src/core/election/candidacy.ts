@@ -1,4 +1,3 @@
-import type { Notification } from "../../../protocol/records/election.ts";
 import { isQuorum, type ElectionConfigs } from "./electionConfig.ts";
 import type { Standing } from "./electionEffects.ts";
 import { isBetter, noVote, type Candidate } from "./vote.ts";
@@ -6,8 +5,8 @@ import { isBetter, noVote, type Candidate } from "./vote.ts";
 /** The proposal of a server that supports nobody yet. */
 export const nobody: Candidate = { leader: noVote, zxid: noVote, peerEpoch: noVote };
 
-/** Returns what a notification proposes. */
-export function candidateOf({ leader, zxid, peerEpoch }: Notification): Candidate {
+/** Returns what a notification or vote proposes. */
+export function candidateOf({ leader, zxid, peerEpoch }: Candidate): Candidate {
   return { leader, zxid, peerEpoch };
 }
 

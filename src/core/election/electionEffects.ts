@@ -41,8 +41,13 @@ export interface Standing {
    * the last leader did not have everything that it has logged.
    */
   readonly standsEarly?: boolean;
-  /** True if the tree differs from what the log says. Such a server leads only if nobody else can. */
+  /** True if the tree differs from what the log says. Such a server leads only if no voter's tree is good. */
   readonly isInDoubt?: boolean;
+  /**
+   * True if the operator accepts the risk of losing writes: this server votes although it is empty, and may
+   * lead despite a digest mismatch without waiting for all voters.
+   */
+  readonly hasOverride?: boolean;
 }
 
 /** Times of an election, and whether it may change the configuration. */

@@ -11,6 +11,7 @@ import {
   type Heard,
   type Standing,
 } from "./electionEffects.ts";
+import { EmptyVoterGuard } from "./emptyVoterGuard.ts";
 import { ReluctantCandidate } from "./reluctantCandidate.ts";
 import { VoteRepeats } from "./voteRepeats.ts";
 import { showLeader } from "./settledVotes.ts";
@@ -42,6 +43,8 @@ export class FastLeaderElection {
    * briefly for others.
    */
   #hasStood = false;
+  readonly #emptyGuard = new EmptyVoterGuard();
+  #hasAbstained = false;
   /** Result of the last election. */
   #currentVote: Vote;
   readonly #round = new ReceivedVotes();
@@ -96,6 +99,16 @@ export class FastLeaderElection {
     return this.#reluctance !== null;
   }
 
+  /** The voters that this server waits for before it votes, because it is empty. */
+  get awaitedVoters(): readonly bigint[] {
+    return this.#emptyGuard.awaitedVoters(this.#standing, this.#configs, this.#round);
+  }
+
+  /** True if this server is empty and did not vote for its leader. It must not count toward the new epoch. */
+  get hasAbstained(): boolean {
+    return this.#hasAbstained;
+  }
+
   /** Begins a new round with this server's current data. */
   look(standing: Standing, configs: ElectionConfigs, nowMs: number): void {
     this.#standing = standing;
@@ -114,7 +127,7 @@ export class FastLeaderElection {
       ? new ReluctantCandidate(standing, this.#hasStood ? finalizeWaitMs : doubtPatienceMs)
       : null;
     this.#proposal = this.#initialProposal();
-    this.#repeats.begin(standing.lastLoggedZxid === -1n);
+    this.#repeats.begin(standing.lastLoggedZxid === -1n || standing.currentEpoch === 0n);
     this.#tellAll(nowMs);
     this.#wait(nowMs);
     this.#hearOwn(nowMs);
@@ -151,6 +164,7 @@ export class FastLeaderElection {
 
   /** Handles a notification from server `sid`. This server's messages to itself do not pass through here. */
   heard(sid: bigint, notification: Heard, nowMs: number): void {
+    if (this.#isVoter(sid)) this.#emptyGuard.observe(sid, notification);
     if (this.#takesConfig(notification)) return;
     if (this.#answer(sid, notification)) return;
     if (!isPeerState(notification.state)) return;
@@ -158,9 +172,9 @@ export class FastLeaderElection {
       if (notification.state === PeerState.LOOKING) this.#early.put(sid, notification, nowMs);
       return;
     }
-    // A server without data helps to no quorum.
-    if (notification.state === PeerState.LOOKING && notification.zxid !== -1n) this.#reluctance?.heard(sid);
+    if (notification.state === PeerState.LOOKING) this.#reluctance?.heard(sid, notification);
     this.#count(sid, notification, nowMs);
+    if (this.#isLooking() && this.#mustAbstain()) this.#withdrawVote(nowMs);
     this.#hearOwn(nowMs);
   }
 
@@ -185,6 +199,18 @@ export class FastLeaderElection {
 
   #isLooking(): boolean {
     return this.#isRunning && this.#state === PeerState.LOOKING;
+  }
+
+  #mustAbstain(): boolean {
+    return this.awaitedVoters.length > 0;
+  }
+
+  /** Takes back a vote that this server cast before it learned that it must abstain. */
+  #withdrawVote(nowMs: number): void {
+    if (this.#isFinalizing) this.#wait(nowMs);
+    if (this.#proposal === nobody || this.#proposal.leader === this.#standing.sid) return;
+    this.#proposal = this.#initialProposal();
+    this.#tellAll(nowMs);
   }
 
   #stand(): void {
@@ -311,19 +337,23 @@ export class FastLeaderElection {
     const initial = this.#initialProposal();
     if (initial.zxid === -1n || zxid === -1n) return;
     if (electionEpoch < this.#logicalClock && !this.#followsRounds()) return;
-    if (electionEpoch !== this.#logicalClock) {
+    const isNewRound = electionEpoch !== this.#logicalClock;
+    if (isNewRound) {
       assert(electionEpoch > this.#logicalClock || this.#followsRounds(), "an election round falls");
       this.#logicalClock = electionEpoch;
       this.#round.clear();
-      this.#proposal = this.#isPreferred(notification, initial) ? candidateOf(notification) : initial;
-      this.#tellAll(nowMs);
-    } else if (this.#isPreferred(notification, this.#proposal)) {
-      this.#proposal = candidateOf(notification);
-      this.#tellAll(nowMs);
+      this.#proposal = initial;
     }
     this.#round.put(sid, { leader, zxid, electionEpoch, peerEpoch, state: PeerState.LOOKING, version: 0 });
     this.#hasCounted = true;
-    if (!this.#round.hasQuorumFor(this.#asVote(this.#proposal), this.#configs)) return;
+    const before = this.#proposal;
+    const mayVote = !this.#mustAbstain();
+    // An empty server catches up on the proposals that arrived while it abstained.
+    const isGuarded = this.#emptyGuard.isActive(this.#standing, this.#configs);
+    for (const next of isGuarded ? this.#round.proposals() : [notification])
+      if (mayVote && this.#isPreferred(next, this.#proposal)) this.#proposal = candidateOf(next);
+    if (isNewRound || this.#proposal !== before) this.#tellAll(nowMs);
+    if (!mayVote || !this.#round.hasQuorumFor(this.#asVote(this.#proposal), this.#configs)) return;
     assert(
       !this.#isPreferred(initial, this.#proposal),
       "a voter supports a leader with less than its own log",
@@ -344,7 +374,7 @@ export class FastLeaderElection {
   /** Tells whether the votes decide after all: the oracle may have changed its mind since the last one. */
   #isDecidedByNow(): boolean {
     const { oracle = null } = this.#configs;
-    if (oracle === null || !this.#hasCounted) return false;
+    if (oracle === null || !this.#hasCounted || this.#mustAbstain()) return false;
     return this.#round.hasQuorumFor(this.#asVote(this.#proposal), this.#configs);
   }
 
@@ -368,7 +398,8 @@ export class FastLeaderElection {
   }
 
   #showLeader(box: ReceivedVotes, vote: Vote): boolean {
-    const isOwnRound = this.#reluctance === null && vote.electionEpoch === this.#logicalClock;
+    const mayLead = this.#reluctance === null && !this.#emptyGuard.isActive(this.#standing, this.#configs);
+    const isOwnRound = mayLead && vote.electionEpoch === this.#logicalClock;
     return showLeader(box, vote, this.#standing, this.#configs, isOwnRound);
   }
 
@@ -383,6 +414,9 @@ export class FastLeaderElection {
     const learning = isParticipant ? PeerState.FOLLOWING : PeerState.OBSERVING;
     this.#state = vote.leader === sid ? PeerState.LEADING : learning;
     this.#currentVote = { ...vote, state: PeerState.LOOKING, version: 0 };
+    this.#emptyGuard.onDecided(vote);
+    this.#hasAbstained =
+      this.#emptyGuard.isActive(this.#standing, this.#configs) && this.#proposal.leader !== vote.leader;
     this.#isFinalizing = false;
     this.#rest();
     this.#own = [];

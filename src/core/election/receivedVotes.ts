@@ -13,6 +13,15 @@ export class ReceivedVotes {
     this.#voteBySid.set(sid, vote);
   }
 
+  voteOf(sid: bigint): Vote | undefined {
+    return this.#voteBySid.get(sid);
+  }
+
+  /** Returns the proposals of the servers that are LOOKING. */
+  proposals(): Vote[] {
+    return [...this.#voteBySid.values()].filter(({ state }) => state === PeerState.LOOKING);
+  }
+
   clear(): void {
     this.#voteBySid.clear();
   }

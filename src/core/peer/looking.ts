@@ -21,6 +21,11 @@ const standsInDoubtText =
   "the others take its tree. This is harmless after a move from Apache, whose last digest may be wrong. " +
   "Otherwise compare the data with the snapshots that the other members have kept";
 
+const overrideText = "create the file initialize in this server's dataDir and restart the server";
+
+/** Time after which a server logs why it keeps an election from completing. Most elections end sooner. */
+const explainAfterMs = 1000;
+
 /**
  * Extra time, in ticks, for a server that stands for leader and votes only in the proposed configuration. It
  * waits this much longer than a leader waits for its quorum.
@@ -67,6 +72,8 @@ export class Looking {
   /** The result of an election during this input. It is carried out at the end of the input. */
   #decision: { readonly state: PeerState; readonly vote: Vote } | null = null;
   #lookMs = Number.POSITIVE_INFINITY;
+  /** From this time on, `waitReason` is logged once. */
+  #explainMs = Number.POSITIVE_INFINITY;
 
   constructor(parts: LookingParts, random: () => number, member: LookingMember) {
     const { setup, config, history, ports, clock } = parts;
@@ -87,6 +94,22 @@ export class Looking {
     return Math.min(this.election.deadlineMs, this.#lookMs, this.#readOnly.nextDueMs);
   }
 
+  /** Why this server withholds its vote or candidacy, and what an operator can do; null if it does not. */
+  get waitReason(): string | null {
+    const { awaitedVoters, isReluctant } = this.election;
+    if (awaitedVoters.length > 0)
+      return (
+        "this server is empty or has lost data, so it does not vote: acknowledged writes may exist only on " +
+        `server ${awaitedVoters.join(" or ")}. Start all voters. To vote now and accept that writes may be ` +
+        `lost, ${overrideText}`
+      );
+    if (!isReluctant) return null;
+    return (
+      "this server's tree failed verification, so it waits for a voter with a good tree and all of its " +
+      `transactions. Start all voters. To let this server lead with its tree, ${overrideText}`
+    );
+  }
+
   /** A notification from `sid` has arrived. `act` must follow. */
   heard(sid: bigint, notification: Notification): void {
     const { setup, clock } = this.#parts;
@@ -101,6 +124,14 @@ export class Looking {
     if (now >= this.#lookMs) this.look();
     this.election.tick(now);
     if (this.#decision === null) this.#readOnly.tick(now);
+    if (this.#decision === null && now >= this.#explainMs) this.#explainWait();
+  }
+
+  #explainWait(): void {
+    const { waitReason } = this;
+    if (waitReason === null) return;
+    this.#explainMs = Number.POSITIVE_INFINITY;
+    this.#parts.ports.report("warn", waitReason);
   }
 
   /** Carries out the result of an election, after the election's own call has returned. */
@@ -112,7 +143,7 @@ export class Looking {
     const decision = this.#decision;
     if (decision === null) return;
     this.#decision = null;
-    this.#lookMs = Number.POSITIVE_INFINITY;
+    this.#lookMs = this.#explainMs = Number.POSITIVE_INFINITY;
     this.#readOnly.end();
     this.#parts.times.decided(decision.state);
     this.#member.elected(decision.state, decision.vote);
@@ -137,6 +168,7 @@ export class Looking {
     this.#lookMs = Number.POSITIVE_INFINITY;
     ports.report("info", "LOOKING: for a leader");
     times.looks();
+    this.#explainMs = clock.monotonicMs + explainAfterMs;
     // A tree that differs from those of the other members must not be read by clients.
     if (!history.needsSnapshot) this.#readOnly.looking(clock.monotonicMs);
     const standing = this.#standing();
@@ -164,14 +196,16 @@ export class Looking {
       sid: setup.sid,
       isParticipant: config.isParticipant,
       lastLoggedZxid: data.lastZxid,
-      currentEpoch: BigInt(data.epochs.current),
+      // As in Apache, a server without a database reports epoch -1.
+      currentEpoch: data.lastZxid === -1n ? -1n : BigInt(data.epochs.current),
       isInDoubt: needsSnapshot,
+      hasOverride: data.hasOverride,
       standsEarly: learning.isAhead && !needsSnapshot,
     };
   }
 
   #electionEffects(): ElectionEffects {
-    const { ports } = this.#parts;
+    const { setup, ports, clock } = this.#parts;
     return {
       send: (sid, notification) => ports.network.notify(sid, notification),
       decided: (state, vote) => (this.#decision = { state, vote }),
@@ -180,7 +214,11 @@ export class Looking {
         if (config !== null && this.#member.adopt(config)) this.#mustLook = restart;
       },
       isLooking: (sid) => this.#member.voterLooks(sid),
-      standsInDoubt: () => ports.report("error", standsInDoubtText),
+      standsInDoubt: () => {
+        ports.report("error", standsInDoubtText);
+        // A voter that restarts now takes this tree for a good one. A new round reports the mismatch again.
+        this.#lookMs = clock.monotonicMs + setup.initLimit * setup.tickTimeMs;
+      },
     };
   }
 

@@ -51,6 +51,11 @@ export class PeerData {
   damage: ZabraError | null = null;
   /** When this member has repaired itself so far (`readRepairs`). */
   repairsMs: readonly number[] = [];
+  /**
+   * Whether the operator has vouched for this member's data with the file `initialize`. It applies until the
+   * member first serves clients.
+   */
+  hasOverride = false;
   /** Null unless this server is a guest. */
   guest: GuestWitness | null = null;
 
@@ -93,9 +98,10 @@ export class PeerData {
     this.loader.snapshotLoaded(0n);
   }
 
-  /** Whether the tree differed from the last digest in the log when it was last read, or is lost. */
+  /** Whether the tree is lost, or had a digest mismatch or a possible gap when it was last read. */
   get isInDoubt(): boolean {
-    return this.damage !== null || (this.guest === null && !this.loader.fitsDigest);
+    const { fitsDigest, hasPossibleGap } = this.loader;
+    return this.damage !== null || (this.guest === null && (!fitsDigest || hasPossibleGap));
   }
 
   /**

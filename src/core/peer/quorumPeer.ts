@@ -159,7 +159,8 @@ export class QuorumPeer implements RoleOwner, LookingMember {
     const withoutData = others.filter(
       (voter) => this.#search.withoutData.has(voter) && !silent.includes(voter),
     );
-    return { state: "looking", forMs, silent, withoutData, damage: this.#looking.repair.text };
+    const { repair, waitReason } = this.#looking;
+    return { state: "looking", forMs, silent, withoutData, damage: repair.text, waitReason };
   }
 
   /** The vote for the present leader, as far as this server knows. */
@@ -336,6 +337,7 @@ export class QuorumPeer implements RoleOwner, LookingMember {
     const mode = role.kind === "leader" ? "leader" : follower;
     this.#learning.served();
     this.#search.served();
+    this.#history.data.hasOverride = false;
     this.#restoring.established(this.#history.isRestored);
     this.#restoring.awaitMembers(this.#leader);
     this.#looking.election.established(BigInt(epoch));

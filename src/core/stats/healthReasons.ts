@@ -152,10 +152,11 @@ function whyNotInTouch(contact: Contact, patienceMs: number): readonly HealthRea
 }
 
 function whyNoLeader(contact: LookingContact): readonly HealthReason[] {
-  const { forMs, silent, withoutData = [], damage = null } = contact;
+  const { forMs, silent, withoutData = [], damage = null, waitReason = null } = contact;
   const causes = silent.length === 0 ? [] : [silentText(silent)];
   if (withoutData.length > 0)
     causes.push(`without a vote, for damaged or missing data: ${named(withoutData)}`);
+  if (waitReason !== null) causes.push(waitReason);
   const why = causes.join("; ") || "the election is not decided yet";
   const reason = { code: "no_leader", text: `no leader: looking for ${seconds(forMs)}; ${why}` } as const;
   return damage === null ? [reason] : [{ code: "damaged", text: damage }, reason];

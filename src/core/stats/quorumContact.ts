@@ -14,6 +14,8 @@ export interface LookingContact {
   readonly withoutData?: readonly bigint[];
   /** What this member waits for if its data is damaged. Null or absent if it is whole. */
   readonly damage?: string | null;
+  /** Why this member withholds its vote or its candidacy. Null or absent if it does not. */
+  readonly waitReason?: string | null;
 }
 
 /** This member is elected. */

@@ -49,6 +49,7 @@ export async function openMember(
   if (warning !== null) log.warn(warning);
   const data = new PeerData(tree, timeouts, committedLog, loader, epochs, lastZxid);
   data.repairsMs = await readRepairs(fileSystem, folder);
+  data.hasOverride = loaded.recovered?.hadInitializeFile ?? false;
   data.guest = guest ?? null;
   if (damage !== null) data.lose(damage);
   // Like Apache, keeps a copy of zoo.cfg, because reconfigurations change the file.

@@ -40,6 +40,8 @@ describe("elections among several servers", () => {
     for (const seed of seeds) {
       const { net } = fresh(seed, 5);
       const early = net.voters.slice(0, 3);
+      // An empty server would wait for the late ones.
+      for (const voter of early) voter.zxid ||= 1n;
       for (const voter of early) net.start(voter);
       expect(
         net.run(settleMsMax, () => net.isSettled()),
@@ -55,25 +57,48 @@ describe("elections among several servers", () => {
     }
   });
 
-  it("elect a server with a tree in doubt only if too few others are sound, or all of them have less", () => {
-    let doubtfulCount = 0;
+  it("elect a server with a digest mismatch only if no server has a good tree", () => {
+    let mismatchLeaderCount = 0;
     for (const seed of seeds) {
       const { net, random } = fresh(seed, 5);
-      for (const voter of net.voters) voter.isInDoubt = random.chance(0.5);
-      for (const voter of net.voters) net.start(voter);
+      for (const voter of net.voters) {
+        voter.zxid++;
+        voter.isInDoubt = random.chance(0.6);
+        net.start(voter);
+      }
+      const good = net.voters.filter(({ isInDoubt }) => !isInDoubt);
+      const isSettled = net.run(settleMsMax, () => net.isSettled());
+      const hasCandidate = good.length === 0 || good.length >= 3 || !best(net.voters).isInDoubt;
+      if (hasCandidate) expect(isSettled, `seed ${seed}`).to.equal(true);
+      if (!net.leaders().some(({ isInDoubt }) => isInDoubt)) continue;
+      mismatchLeaderCount++;
+      expect(good, `seed ${seed}`).to.deep.equal([]);
+    }
+    expect(mismatchLeaderCount).to.be.above(0);
+  });
+
+  it("keep a write of any quorum if some of its servers are emptied and the others start late", () => {
+    for (const seed of seeds) {
+      const { net, random } = fresh(seed, 3 + (seed % 3));
+      const { voters } = net;
+      const first = random.below(voters.length);
+      const rotated = [...voters.slice(first), ...voters.slice(0, first)];
+      const quorum = rotated.slice(0, (voters.length >> 1) + 1);
+      const emptied = quorum.slice(0, 1 + random.below(quorum.length - 1));
+      const holders = quorum.slice(emptied.length);
+      for (const voter of voters)
+        Object.assign(voter, { epoch: 1n, zxid: holders.includes(voter) ? 9n : 5n });
+      for (const voter of emptied) Object.assign(voter, { epoch: 0n, zxid: 0n });
+      for (const voter of voters) if (!holders.includes(voter)) net.start(voter);
+      const hasDecision = (): boolean => voters.some(({ decision }) => decision !== null);
+      expect(net.run(10_000, hasDecision), `seed ${seed}`).to.equal(false);
+      for (const voter of holders) net.start(voter);
       expect(
         net.run(settleMsMax, () => net.isSettled()),
         `seed ${seed}`,
       ).to.equal(true);
-      const [leader] = net.leaders();
-      const sound = net.voters.filter(({ isInDoubt }) => !isInDoubt);
-      if (!leader.isInDoubt) continue;
-      doubtfulCount++;
-      expect(sound.length, `seed ${seed}`).to.be.lessThan(3);
-      if (sound.length > 0)
-        expect(best([leader, { ...best(sound), sid: 99n }]), `seed ${seed}`).to.equal(leader);
+      expect(net.leaders()[0].zxid, `seed ${seed}`).to.equal(9n);
     }
-    expect(doubtfulCount).to.be.within(1, 60);
   });
 
   it("tell an observer who leads", () => {

@@ -22,6 +22,8 @@ class Subject {
   readonly #isParticipant: boolean;
   readonly #isInDoubt: boolean;
   readonly #standsEarly: boolean;
+  readonly #epoch: bigint;
+  readonly #hasOverride: boolean;
 
   constructor(
     sid = 2n,
@@ -32,8 +34,12 @@ class Subject {
       reconfigEnabled = false,
       isInDoubt = false,
       standsEarly = false,
+      epoch = 1n,
+      hasOverride = false,
     } = {},
   ) {
+    this.#epoch = epoch;
+    this.#hasOverride = hasOverride;
     this.#isInDoubt = isInDoubt;
     this.#standsEarly = standsEarly;
     this.#sid = sid;
@@ -59,7 +65,8 @@ class Subject {
       sid: this.#sid,
       isParticipant: this.#isParticipant,
       lastLoggedZxid: this.#zxid,
-      currentEpoch: 1n,
+      currentEpoch: this.#epoch,
+      hasOverride: this.#hasOverride,
       isInDoubt: this.#isInDoubt,
       standsEarly: this.#standsEarly,
     };
@@ -109,7 +116,7 @@ describe("fast leader election", () => {
       [4n, 1],
       [-1n, 0],
     ] as const) {
-      const subject = new Subject(3n, { isInDoubt: true }).look();
+      const subject = new Subject(3n, { isInDoubt: true, hasOverride: true }).look();
       subject.hear(1n, { zxid });
       subject.election.tick(6000);
       expect(subject.stoodInDoubtCount).to.equal(count);
@@ -484,6 +491,103 @@ describe("fast leader election", () => {
   });
 });
 
+describe("fast leader election on an empty server", () => {
+  const noData = { zxid: 0n, peerEpoch: 0n };
+  const empty = (options = {}): Subject => new Subject(2n, { zxid: 0n, epoch: 0n, ...options }).look();
+  const decisionsAfterWait = (subject: Subject): unknown => {
+    subject.election.tick(10_000);
+    return subject.decisions;
+  };
+
+  for (const [what, vote] of [
+    ["has transactions", {}],
+    ["has followed a leader, but has no transactions", { zxid: 0n }],
+  ] as const)
+    it(`abstains while one voter is down and the other ${what}`, () => {
+      const subject = empty();
+      subject.hear(1n, vote);
+      expect(decisionsAfterWait(subject)).to.deep.equal([]);
+      expect(subject.said().filter((line) => !line.endsWith(": 2 0 1 0"))).to.deep.equal([]);
+      expect(subject.election.awaitedVoters).to.deep.equal([3n]);
+    });
+
+  it("abstains after its first synchronization was interrupted", () => {
+    const subject = empty({ zxid: 0x1_0000_0009n });
+    subject.hear(1n, { zxid: 0x1_0000_0005n });
+    expect(decisionsAfterWait(subject)).to.deep.equal([]);
+  });
+
+  for (const [what, vote, leader] of [
+    ["is empty, too", noData, 1n],
+    ["has no database", { zxid: -1n, peerEpoch: -1n }, 1n],
+    ["has corrupt data", { zxid: -1n, peerEpoch: 0n }, null],
+    ["has a digest mismatch", { leader: 2n, zxid: noVote, peerEpoch: noVote }, null],
+  ] as const)
+    it(`${leader === null ? "abstains" : "votes"} if the last voter ${what}`, () => {
+      const subject = empty();
+      subject.hear(1n, {});
+      subject.hear(3n, vote);
+      subject.election.tick(1000);
+      expect(decisionsAfterWait(subject)).to.deep.equal(
+        leader === null ? [] : [[PeerState.FOLLOWING, leader]],
+      );
+      expect(subject.election.hasAbstained).to.equal(false);
+    });
+
+  it("withdraws its vote for another empty server when it learns of an existing ensemble", () => {
+    const subject = empty();
+    subject.hear(3n, noData);
+    subject.hear(1n, { leader: 2n, zxid: noVote, peerEpoch: noVote }, 100);
+    expect(decisionsAfterWait(subject)).to.deep.equal([]);
+  });
+
+  it("does not elect an empty server after the voter with standalone data has gone down", () => {
+    const subject = empty();
+    subject.hear(1n, { peerEpoch: 0n });
+    subject.look().hear(3n, { ...noData, electionEpoch: 2n });
+    expect(decisionsAfterWait(subject)).to.deep.equal([]);
+  });
+
+  it("votes for a server with standalone data without waiting for the third voter", () => {
+    const subject = empty();
+    subject.hear(1n, { peerEpoch: 0n });
+    expect(decisionsAfterWait(subject)).to.deep.equal([[PeerState.FOLLOWING, 1n]]);
+  });
+
+  it("votes after the first leader, which it helped to elect, has failed", () => {
+    const subject = empty();
+    subject.hear(3n, noData);
+    subject.election.tick(200);
+    subject.look(300).hear(1n, { zxid: 0n, electionEpoch: 2n }, 300);
+    expect(decisionsAfterWait(subject)).to.deep.equal([
+      [PeerState.FOLLOWING, 3n],
+      [PeerState.FOLLOWING, 1n],
+    ]);
+  });
+
+  it("votes with an override", () => {
+    const subject = empty({ hasOverride: true });
+    subject.hear(1n, {});
+    expect(decisionsAfterWait(subject)).to.deep.equal([[PeerState.FOLLOWING, 1n]]);
+  });
+
+  it("joins a leader that the others have elected, without counting toward its epoch", () => {
+    const subject = empty();
+    subject.hear(1n, { leader: 3n, state: PeerState.FOLLOWING });
+    subject.hear(3n, { state: PeerState.LEADING });
+    expect([subject.decisions, subject.election.hasAbstained]).to.deep.equal([
+      [[PeerState.FOLLOWING, 3n]],
+      true,
+    ]);
+  });
+
+  it("does not lead because followers from before its restart still name it", () => {
+    const subject = empty();
+    for (const sid of [1n, 3n]) subject.hear(sid, { leader: 2n, state: PeerState.FOLLOWING });
+    expect(subject.decisions).to.deep.equal([]);
+  });
+});
+
 describe("fast leader election with a tree in doubt", () => {
   const doubting = (): Subject => new Subject(3n, { isInDoubt: true }).look();
 
@@ -511,8 +615,28 @@ describe("fast leader election with a tree in doubt", () => {
     expect(subject.decisions).to.deep.equal([]);
   });
 
-  it("stands for leader after all if a quorum looks for one and no candidate has appeared in time", () => {
-    const subject = doubting();
+  const mismatch = { leader: 3n, zxid: noVote, peerEpoch: noVote };
+
+  for (const [what, votes, count] of [
+    ["waits while a voter is down and the other is behind", [{ zxid: 4n }], 0],
+    ["waits while a voter is down and the other has a mismatch, too", [mismatch], 0],
+    ["waits while a voter with a good tree is behind", [mismatch, { zxid: 4n }], 0],
+    ["stands for leader if every voter has a mismatch", [mismatch, mismatch], 1],
+    [
+      "stands for leader if every voter has a mismatch or is empty",
+      [mismatch, { zxid: 0n, peerEpoch: 0n }],
+      1,
+    ],
+  ] as const)
+    it(what, () => {
+      const subject = doubting();
+      for (const [i, vote] of votes.entries()) subject.hear(BigInt(i + 1), vote);
+      for (let now = 0; now < 600_000; now = subject.election.deadlineMs) subject.election.tick(now);
+      expect(subject.stoodInDoubtCount).to.equal(count);
+    });
+
+  it("stands for leader with an override if a quorum is looking and no candidate appears in time", () => {
+    const subject = new Subject(3n, { isInDoubt: true, hasOverride: true }).look();
     // Alone it waits for others, however long.
     for (let now = 0; now < 60_000; now = subject.election.deadlineMs) subject.election.tick(now);
     expect(subject.stoodInDoubtCount).to.equal(0);
@@ -529,10 +653,10 @@ describe("fast leader election with a tree in doubt", () => {
 
   it("waits only briefly for others if it has already stood for leader in vain", () => {
     const subject = doubting();
-    subject.hear(1n, { zxid: 4n });
+    for (const sid of [1n, 2n]) subject.hear(sid, mismatch);
     subject.election.tick(5000);
     subject.look(6000);
-    subject.hear(1n, { zxid: 4n, electionEpoch: 2n }, 6010);
+    for (const sid of [1n, 2n]) subject.hear(sid, { ...mismatch, electionEpoch: 2n }, 6010);
     subject.election.tick(6209);
     expect(subject.stoodInDoubtCount).to.equal(1);
     subject.election.tick(6210);

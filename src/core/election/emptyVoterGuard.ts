@@ -1,0 +1,81 @@
+import { PeerState, type Notification } from "../../../protocol/records/election.ts";
+import { votersOf, type ElectionConfigs } from "./electionConfig.ts";
+import type { Standing } from "./electionEffects.ts";
+import type { ReceivedVotes } from "./receivedVotes.ts";
+import { noVote, type Candidate } from "./vote.ts";
+
+/**
+ * Decides when a voter that has never synchronized with a leader must abstain. Its disk may have been
+ * replaced, so it may have acknowledged writes that it no longer has. Once it knows that the ensemble has a
+ * history, it votes only if one of these holds:
+ *
+ * - Every quorum contains a server that has data and takes part in this round.
+ * - All other voters take part, so waiting cannot produce a better candidate.
+ *
+ * While it abstains it keeps proposing itself, which shows the other servers that it is present and empty.
+ *
+ * DIFFERS: an empty Apache server votes, unless db.autocreate is false.
+ */
+export class EmptyVoterGuard {
+  /** Whether some voter has been part of an epoch. */
+  #hasSeenEpoch = false;
+  /** Whether some voter has transactions, such as those of a standalone server. */
+  #hasSeenData = false;
+  /** Whether this process took part in the ensemble's first election. It has then forgotten nothing. */
+  #hasBootstrapped = false;
+  /** Voters with db.autocreate=false and no database. They cast no vote, and have no data to wait for. */
+  readonly #withoutDatabase = new Set<bigint>();
+
+  /** Records what a voter's notification reveals about the ensemble. */
+  observe(sid: bigint, notification: Notification): void {
+    const { zxid, peerEpoch } = notification;
+    this.#hasSeenEpoch ||= showsEpoch(notification);
+    this.#hasSeenData ||= zxid > 0n;
+    // A server with corrupt data sends the same zxid with epoch 0. An operator may still recover its data.
+    if (zxid === -1n && peerEpoch === -1n) this.#withoutDatabase.add(sid);
+    else this.#withoutDatabase.delete(sid);
+  }
+
+  onDecided(vote: Candidate): void {
+    this.#hasBootstrapped ||= !this.#hasSeenEpoch && !showsEpoch(vote);
+  }
+
+  /** Whether this server may have lost data that the ensemble relies on. */
+  isActive(standing: Standing, { committed }: ElectionConfigs): boolean {
+    const { sid, currentEpoch, lastLoggedZxid, hasOverride = false } = standing;
+    if (currentEpoch !== 0n || hasOverride || this.#hasBootstrapped) return false;
+    // Data of epoch 0 comes from a standalone server, and not from an interrupted synchronization.
+    if (lastLoggedZxid !== 0n && !isAfterEpochZero(lastLoggedZxid)) return false;
+    if (!committed.votingMembers.has(sid)) return false;
+    return this.#hasSeenEpoch || this.#hasSeenData || lastLoggedZxid > 0n;
+  }
+
+  /** Returns the voters that this server waits for before it votes. The list is empty if it may vote. */
+  awaitedVoters(standing: Standing, configs: ElectionConfigs, round: ReceivedVotes): bigint[] {
+    if (!this.isActive(standing, configs)) return [];
+    const isFirstEpoch = !this.#hasSeenEpoch && standing.lastLoggedZxid === 0n;
+    const absent: bigint[] = [];
+    const unaccounted = new Set(votersOf(configs));
+    for (const sid of votersOf(configs)) {
+      if (sid === standing.sid || this.#withoutDatabase.has(sid)) continue;
+      const vote = round.voteOf(sid);
+      if (vote?.state !== PeerState.LOOKING || vote.peerEpoch === noVote) absent.push(sid);
+      else if (isFirstEpoch && vote.zxid > 0n) return [];
+      else if (vote.peerEpoch > 0n) unaccounted.delete(sid);
+    }
+    const { committed, lastSeen } = configs;
+    const isProposed = lastSeen !== null && lastSeen.version > committed.version;
+    const mayHideWrites =
+      committed.containsQuorum(unaccounted) || (isProposed && lastSeen.containsQuorum(unaccounted));
+    return mayHideWrites ? absent : [];
+  }
+}
+
+/** Whether a vote shows that the ensemble has had a leader. A voter with a digest mismatch sends `noVote`. */
+function showsEpoch({ zxid, peerEpoch }: Candidate): boolean {
+  return peerEpoch > 0n || peerEpoch === noVote || isAfterEpochZero(zxid);
+}
+
+function isAfterEpochZero(zxid: bigint): boolean {
+  return zxid >> 32n > 0n;
+}
