@@ -93,8 +93,11 @@ export class MasterFinder {
     return this.#mastering.master;
   }
 
-  /** @param vote The vote that has elected the leader. */
-  begin(leaderSid: bigint, vote: Vote): void {
+  /**
+   * @param vote The vote that has elected the leader.
+   * @param hasAbstained Whether this server is empty and did not vote for the leader.
+   */
+  begin(leaderSid: bigint, vote: Vote, hasAbstained: boolean): void {
     const { setup, ports, config, history, clock, owner } = this.#parts;
     const { sid, tickTimeMs, initLimit, syncLimit, connectLimit, connectDelayMs, juteLengthMax } = setup;
     const { isParticipant, committed, lastSeen } = config;
@@ -112,7 +115,7 @@ export class MasterFinder {
         currentEpoch: epochs.current,
         lastLoggedZxid: lastZxid,
         needsSnapshot: history.needsSnapshot || !history.canBeCut,
-        isDamaged: history.data.damage !== null,
+        isDamaged: history.data.damage !== null || hasAbstained,
         leader: { currentEpoch: Number(vote.peerEpoch), lastZxid: vote.zxid },
         configVersion: committed.version,
         proposedConfigVersion: this.#proposedConfigVersion,

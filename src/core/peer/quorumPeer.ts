@@ -304,7 +304,7 @@ export class QuorumPeer implements RoleOwner, LookingMember {
   elected(state: PeerState, { leader }: Vote): void {
     assert(!this.hasRole, "a role began before the last one was over");
     if (state === PeerState.LEADING) this.#lead();
-    else this.#learning.begin(leader, this.currentVote);
+    else this.#learning.begin(leader, this.currentVote, this.#looking.election.hasAbstained);
   }
 
   #lead(): void {

@@ -13,7 +13,7 @@ export interface LearnerState {
   readonly lastLoggedZxid: bigint;
   /** Whether its tree is in doubt. It then reports an empty log and only accepts a snapshot. */
   readonly needsSnapshot: boolean;
-  /** Whether it has lost transactions that it may have acknowledged. It then needs a snapshot, too. */
+  /** Whether it may have lost transactions that it has acknowledged. Its ACKEPOCH does not count then. */
   readonly isDamaged?: boolean;
   /**
    * The state of the leader at its election. The leader's epoch becomes its current one when it is
