@@ -64,18 +64,22 @@ export class ObserverMasterRole {
         report: (level, message) => this.#ports.report(level, message),
         lastProcessedZxid: () => data.lastZxid,
         committedConfig: () => this.#config.committed,
-        toLeader: (packet) => learner.send(packet),
+        toLeader: (packet) => {
+          server.connections.orphanedWrites++;
+          learner.send(packet);
+        },
+        revalidate: (sessionId, timeoutMs, onResponse) =>
+          server.revalidations?.validate(sessionId, timeoutMs, onResponse),
         awaitSync: (answer) => server.learnerWrites?.syncs.await(answer),
         isSession: (sessionId) => server.timeouts.has(sessionId),
-        movedAway: (sessionId) => {
-          const connection = server.learnerSessions?.get(sessionId)?.connection ?? null;
-          if (connection !== null) server.connections.close(connection, "session has moved");
-        },
+        movedAway: (sessionId) => server.connects.disconnectSession(sessionId, "session has moved"),
         touch: (sessionId, timeoutMs) => server.learnerSessions?.touchElsewhere(sessionId, timeoutMs),
       },
       () => this.#clock.monotonicMs,
     );
     learner.observers = this.#master;
+    if (server.revalidations !== null)
+      server.revalidations.onResume = (id): void => this.#master?.onLocalResume(id);
   }
 
   end(reason: string): void {

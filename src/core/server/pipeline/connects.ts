@@ -187,11 +187,6 @@ export class Connects {
     queue.discardSession(sessionId);
   }
 
-  /** Handles the leader's response to a REVALIDATE. */
-  revalidated(sessionId: bigint, isValid: boolean): void {
-    this.#revalidations?.onResponse(sessionId, isValid);
-  }
-
   /** Returns false if the connection was closed while it waited to resume its session. */
   #endWait(connection: ClientConnection): boolean {
     if (this.#resuming.get(connection.sessionId) === connection) this.#resuming.delete(connection.sessionId);

@@ -325,8 +325,7 @@ export class Learner implements LeaderLink, SyncingLearner, BroadcastEffects {
   }
 
   revalidated(sessionId: bigint, isValid: boolean): void {
-    const isElsewhere = this.observers?.revalidated(sessionId, isValid) ?? false;
-    if (!isElsewhere) this.#serving.connects.revalidated(sessionId, isValid);
+    this.#serving.revalidations?.onResponse(sessionId, isValid);
   }
 
   synced(): void {
@@ -366,10 +365,6 @@ export class Learner implements LeaderLink, SyncingLearner, BroadcastEffects {
   ): void {
     writeRequest(this.out, sessionId, cxid, type, body, authIds);
     this.#flush();
-  }
-
-  get lastProposedZxid(): bigint | null {
-    return this.#isParticipant ? (this.#broadcast?.lastZxid ?? null) : null;
   }
 
   revalidate(sessionId: bigint, timeoutMs: number): void {

@@ -70,11 +70,6 @@ export class LearnerBroadcast {
     return this.#pending.first()?.zxid ?? null;
   }
 
-  /** The zxid of the last transaction in the log, or on its way there. */
-  get lastZxid(): bigint {
-    return this.#lastZxid;
-  }
-
   /** Transactions in the log, or on their way there, that are not committed; in order. */
   uncommitted(): readonly Proposed[] {
     return [...this.#pending];

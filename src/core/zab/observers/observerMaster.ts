@@ -12,6 +12,7 @@ import {
 } from "../../../../protocol/records/quorum.ts";
 import { assert } from "../../assert.ts";
 import type { QuorumConfig } from "../../quorum/quorumConfig.ts";
+import { isGeneratedCxid } from "../../server/pipeline/cxids.ts";
 import type { ConnectedLearner } from "../leader/connectedLearner.ts";
 import { LearnerCatchUp } from "../leader/learnerCatchUp.ts";
 import { LearnerConnections, type LearnersNetwork } from "../leader/learnerConnections.ts";
@@ -32,25 +33,20 @@ export interface MasteringFollower extends Pick<RoleOwner, "report"> {
   /** The last zxid that is applied to the follower's tree. */
   lastProcessedZxid(): bigint;
   committedConfig(): QuorumConfig;
-  /** Passes a packet on to the leader. Its bytes are valid during the call only. */
+  /** Forwards a REQUEST to the leader. Its bytes are valid during the call only. */
   toLeader(packet: QuorumPacket): void;
   /**
    * Called before a sync is passed on. `answer` is called when the leader has answered it, in a later input.
    */
   awaitSync(answer: () => void): void;
+  /** Sends a REVALIDATE to the leader. `onResponse` is called in a later input. */
+  revalidate(sessionId: bigint, timeoutMs: number, onResponse: (valid: boolean) => void): void;
   /** Reports to the leader that a session is alive. */
   touch(sessionId: bigint, timeoutMs: number): void;
   /** Whether the session is global. */
   isSession(sessionId: bigint): boolean;
   /** The client of the session now uses an observer. Its old connection here, if any, is closed. */
   movedAway(sessionId: bigint): void;
-}
-
-/** A question of an observer: whether a session is alive. */
-interface Revalidation {
-  readonly sessionId: bigint;
-  readonly timeoutMs: number;
-  readonly learner: ConnectedLearner;
 }
 
 /**
@@ -72,11 +68,8 @@ export class ObserverMaster {
   readonly #follower: MasteringFollower;
   readonly #nowMs: () => number;
   readonly #catchUp: LearnerCatchUp;
-  /**
-   * Questions about sessions, in the order in which the leader will answer them. Those of disconnected
-   * observers stay in the list.
-   */
-  #revalidations: Revalidation[] = [];
+  /** Number of forwarded REVALIDATE requests that await a response. */
+  #revalidationCount = 0;
   readonly #places: SessionPlaces<ConnectedLearner>;
   #lastForwarded = 0n;
   #nextPingMs: number;
@@ -102,7 +95,7 @@ export class ObserverMaster {
       lastProcessedZxid: () => follower.lastProcessedZxid(),
       newLeaderConfig: () => follower.committedConfig(),
     });
-    this.#places = new SessionPlaces((place, id) => place?.isClosed !== true && follower.isSession(id));
+    this.#places = new SessionPlaces((id) => follower.isSession(id));
   }
 
   /** Number of observers that get commits. */
@@ -134,24 +127,9 @@ export class ObserverMaster {
       if (learner.isForwarding) this.learners.send(learner, type, zxid, told);
   }
 
-  /**
-   * Takes the leader's answer on a session. Returns false if no observer had asked: the answer is then for a
-   * client of this server.
-   */
-  revalidated(sessionId: bigint, valid: boolean): boolean {
-    const oldest = this.#revalidations.at(0);
-    if (oldest?.sessionId !== sessionId) {
-      if (valid) this.#places.cameHere(sessionId);
-      return false;
-    }
-    this.#revalidations.shift();
-    const data = RevalidateResponse.encode({ sessionId, valid });
-    this.learners.send(oldest.learner, PacketType.REVALIDATE, -1n, data);
-    if (!valid) return true;
-    this.#follower.touch(sessionId, oldest.timeoutMs);
-    this.#places.cameTo(sessionId, oldest.learner);
-    this.#follower.movedAway(sessionId);
-    return true;
+  /** A client is resuming its session on this server, so the observers' requests for it are outdated. */
+  onLocalResume(sessionId: bigint): void {
+    this.#places.moveTo(sessionId, null);
   }
 
   tick(): void {
@@ -229,20 +207,37 @@ export class ObserverMaster {
 
   #onRevalidate(learner: ConnectedLearner, packet: QuorumPacket): void {
     const { sessionId, timeout } = RevalidateRequest.decode(packet.data ?? none);
-    if (this.#revalidations.length >= revalidationsMax)
+    if (this.#revalidationCount >= revalidationsMax)
       return this.learners.drop(learner, "too many sessions wait for the leader's word");
     this.#setup.metrics?.counters.revalidateCount.add(1);
-    this.#revalidations.push({ sessionId, timeoutMs: timeout, learner });
-    this.#follower.toLeader(packet);
+    // Switch before forwarding, so that none of the session's old writes can follow the REVALIDATE.
+    const hasMoved = this.#places.moveTo(sessionId, learner);
+    if (hasMoved) this.#follower.movedAway(sessionId);
+    this.#revalidationCount++;
+    this.#follower.revalidate(sessionId, timeout, (valid) => {
+      this.#revalidationCount--;
+      this.learners.send(
+        learner,
+        PacketType.REVALIDATE,
+        -1n,
+        RevalidateResponse.encode({ sessionId, valid }),
+      );
+      if (!valid) return;
+      this.#follower.touch(sessionId, timeout);
+      // The session's upgrade was still in flight when the request arrived.
+      if (!hasMoved) this.#follower.movedAway(sessionId);
+    });
   }
 
   #onRequest(learner: ConnectedLearner, packet: QuorumPacket): void {
-    const { type, sessionId } = LearnerRequest.decode(packet.data ?? none);
-    if (type === OpCode.createSession) this.#places.cameTo(sessionId, learner);
+    const { type, sessionId, cxid } = LearnerRequest.decode(packet.data ?? none);
+    if (type === OpCode.createSession) this.#places.createAt(sessionId, learner);
     // DIFFERS: Apache passes the request on. The leader cannot tell it from newer requests of the same
     // client. A sync changes nothing, and the observer counts on its answer.
     if (type !== OpCode.sync && !this.#places.maySpeak(sessionId, learner)) {
       const text = `a request of session ${formatHex(sessionId)} came late: it has left server ${learner.sid}`;
+      // An Apache ZooKeeper observer completes no further write until this one is committed.
+      if (!isGeneratedCxid(cxid)) return this.learners.drop(learner, text);
       return this.#follower.report("info", text);
     }
     if (type === OpCode.sync)

@@ -7,30 +7,30 @@ const keptMin = 1024;
  * leader and its own learners, the owner of the session prevents this.)
  */
 export class SessionPlaces<Observer extends object> {
-  /**
-   * Null stands for the master itself. A session is missing if it has connected only once, or not recently.
-   */
+  /** Null stands for the master itself. A session is missing if it has not been created or resumed here. */
   readonly #placeById = new Map<bigint, Observer | null>();
-  readonly #isOfUse: (place: Observer | null, sessionId: bigint) => boolean;
+  readonly #isLive: (sessionId: bigint) => boolean;
   #keptMax = keptMin;
 
-  /** @param isOfUse Returns false if the observer is disconnected or the session has ended. */
-  constructor(isOfUse: (place: Observer | null, sessionId: bigint) => boolean) {
-    this.#isOfUse = isOfUse;
+  /** @param isLive Whether the session is global and has not ended. */
+  constructor(isLive: (sessionId: bigint) => boolean) {
+    this.#isLive = isLive;
   }
 
   get size(): number {
     return this.#placeById.size;
   }
 
-  cameTo(sessionId: bigint, observer: Observer): void {
-    this.#placeById.set(sessionId, observer);
-    if (this.#placeById.size > this.#keptMax) this.#forget();
+  /** Records the observer that forwards a createSession, unless the session has already moved on. */
+  createAt(sessionId: bigint, observer: Observer): void {
+    if (!this.#placeById.has(sessionId)) this.#set(sessionId, observer);
   }
 
-  /** Only needed for a client that was at an observer before: only there can a request be left over. */
-  cameHere(sessionId: bigint): void {
-    if (this.#placeById.has(sessionId)) this.#placeById.set(sessionId, null);
+  /** Records a reconnect. Returns false if the session is not known to be global: a local one cannot move. */
+  moveTo(sessionId: bigint, observer: Observer | null): boolean {
+    if (!this.#placeById.has(sessionId) && !this.#isLive(sessionId)) return false;
+    this.#set(sessionId, observer);
+    return true;
   }
 
   maySpeak(sessionId: bigint, observer: Observer): boolean {
@@ -38,10 +38,15 @@ export class SessionPlaces<Observer extends object> {
     return place === undefined || place === observer;
   }
 
+  #set(sessionId: bigint, observer: Observer | null): void {
+    if (this.#placeById.size >= this.#keptMax) this.#forget();
+    this.#placeById.set(sessionId, observer);
+  }
+
   /** Deletes useless entries. Up to twice the number that is left may gather until the next time. */
   #forget(): void {
-    for (const [sessionId, place] of this.#placeById)
-      if (!this.#isOfUse(place, sessionId)) this.#placeById.delete(sessionId);
+    for (const sessionId of this.#placeById.keys())
+      if (!this.#isLive(sessionId)) this.#placeById.delete(sessionId);
     this.#keptMax = Math.max(keptMin, this.#placeById.size * 2);
   }
 }

@@ -29,13 +29,17 @@ const zxid = (counter: number): bigint => zxidOf(epoch, counter);
 const config = QuorumConfig.fromText("server.1=a:1:2\nserver.2=b:1:2\nserver.3=c:1:2\nversion=300000000");
 const bytes = Buffer.from("txn");
 
-/** A follower (server 1, with transactions 1 to 4 of epoch 3) that takes observers; network and leader are of paper. */
+/**
+ * A follower (server 1, with transactions 1 to 4 of epoch 3) that takes observers; network and leader are of
+ * paper.
+ */
 class Subject {
   readonly master: ObserverMaster;
   readonly closed: string[] = [];
   readonly toLeader: QuorumPacket[] = [];
   readonly touched: string[] = [];
   readonly movedAway: bigint[] = [];
+  readonly revalidations: ((valid: boolean) => void)[] = [];
   syncs: (() => void)[] = [];
   lastZxid = zxid(4);
   nowMs = 0;
@@ -60,6 +64,7 @@ class Subject {
       committedConfig: () => config,
       toLeader: (packet) => void this.toLeader.push(packet),
       awaitSync: (answer) => void this.syncs.push(answer),
+      revalidate: (_sessionId, _timeoutMs, onResponse) => void this.revalidations.push(onResponse),
       isSession: () => true,
       movedAway: (sessionId) => void this.movedAway.push(sessionId),
       touch: (sessionId, timeoutMs) => void this.touched.push(`${sessionId} for ${timeoutMs}`),
@@ -194,14 +199,8 @@ describe("a master of observers", () => {
     ask(first, 50n);
     ask(second, 51n);
     ask(first, 52n);
-    expect(subject.toLeader.map(({ type }) => type)).to.deep.equal(Array(3).fill(PacketType.REVALIDATE));
-    expect(subject.master.revalidated(99n, true), "of a client of the follower").to.equal(false);
-    // What was asked by one that is gone keeps its place.
     subject.master.learners.lost(second, "closed");
-    expect(subject.master.revalidated(50n, true)).to.equal(true);
-    expect(subject.master.revalidated(51n, true)).to.equal(true);
-    expect(subject.master.revalidated(52n, false)).to.equal(true);
-    expect(subject.master.revalidated(52n, false)).to.equal(false);
+    for (const [i, valid] of [true, true, false].entries()) subject.revalidations[i](valid);
     const answers = subject.packets(first).map(({ data }) => RevalidateResponse.decode(data ?? bytes));
     expect(answers).to.deep.equal([
       { sessionId: 50n, valid: true },
@@ -233,12 +232,11 @@ describe("a master of observers", () => {
         handler,
         PacketType.REQUEST,
         -1n,
-        LearnerRequest.encode({ sessionId: 5n, cxid, type, body: Buffer.from("body") }),
+        LearnerRequest.encode({ sessionId: 5n, cxid: -cxid, type, body: Buffer.from("body") }),
       );
     const comesTo = (handler: ConnectedLearner): void => {
       const data = RevalidateRequest.encode({ sessionId: 5n, timeout: 700 });
       subject.send(handler, PacketType.REVALIDATE, -1n, data);
-      subject.master.revalidated(5n, true);
     };
     request(first, 1, OpCode.createSession);
     request(first, 2);
@@ -247,19 +245,26 @@ describe("a master of observers", () => {
     request(first, 3);
     request(first, 4, OpCode.sync);
     request(second, 5);
-    // Its own client: the leader's word is for this server itself.
-    expect(subject.master.revalidated(5n, true)).to.equal(false);
+    subject.master.onLocalResume(5n);
     request(second, 6);
     comesTo(first);
     request(second, 7);
     request(first, 8);
     const passedOn = subject.toLeader
       .filter(({ type }) => type === PacketType.REQUEST)
-      .map(({ data }) => LearnerRequest.decode(data ?? bytes).cxid);
+      .map(({ data }) => -LearnerRequest.decode(data ?? bytes).cxid);
     expect(passedOn).to.deep.equal([1, 2, 4, 5, 8]);
     // The observer pairs the answers with its syncs by their order.
     expect(subject.syncs).to.have.length(1);
     expect(subject.closed).to.deep.equal([]);
+  });
+
+  it("disconnects an Apache ZooKeeper observer that would wait forever for a discarded write", () => {
+    const observer = subject.observer(8n);
+    subject.master.onLocalResume(5n);
+    const write = LearnerRequest.encode({ sessionId: 5n, cxid: 1, type: OpCode.setData, body: bytes });
+    subject.send(observer, PacketType.REQUEST, -1n, write);
+    expect([subject.toLeader, observer.isClosed]).to.deep.equal([[], true]);
   });
 
   it("pings its observers, reports their active sessions, and drops silent observers", () => {
