@@ -90,6 +90,9 @@ done
 for members in zabra,zabra,zabra zabra,apache,zabra apache,zabra,apache; do
   wanted ensemble && part npm run --silent loop:partitions -- --seconds "$(share 300)" --members "$members"
 done
+wanted ensemble && part npx tsx compat/locks/check.ts
+wanted ensemble && part npx tsx compat/locks/check.ts --leader apache --scenarios follower,unheardFollower,deafFollower,observer,busy
+wanted ensemble && part npx tsx compat/locks/check.ts --followers apache --scenarios follower,unheardFollower,deafFollower,deposedLeader
 wanted ensemble && part npm run --silent compat:leaders
 wanted ensemble && part npx tsx compat/ensemble/localSessions.ts
 wanted ensemble && part npx tsx compat/ensemble/observerMaster.ts

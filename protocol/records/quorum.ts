@@ -36,8 +36,16 @@ export const PacketType = {
   LEADERINFO: 17,
   ACKEPOCH: 18,
   INFORMANDACTIVATE: 19,
+  /**
+   * Zabra only: renews session leases. Request and response hold a `TouchTable`. A learner sends it only to a
+   * master whose PINGs carry `leaseSupport`.
+   */
+  LEASE: 100,
 } as const;
 export type PacketType = (typeof PacketType)[keyof typeof PacketType];
+
+/** Data of a PING from a master that supports LEASE. Apache ZooKeeper sends no data, and ignores any. */
+export const leaseSupport = Uint8Array.of(1);
 
 const nameByPacketType = new Map<number, string>(
   Object.entries(PacketType).map(([name, type]) => [type, name]),

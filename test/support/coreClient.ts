@@ -163,8 +163,11 @@ export class CoreClient {
   /** For the harness: takes over what the core wrote. */
   collect(): void {
     const { out } = this.connection;
-    if (out.length > 0 && !this.connection.flushing && !this.closed)
+    if (out.length > 0 && !this.connection.flushing && !this.closed) {
+      // Output that waits for a session lease has a deadline.
+      if (this.harness.server.leases.nextDueMs !== Infinity) return;
       throw new Error("output that nobody announced");
+    }
     if (out.length > 0) this.received.push(...this.#decoder.push(out.copy()));
     out.clear();
     this.connection.flushing = false;

@@ -11,6 +11,7 @@ import type { StoredConfigs } from "./storedConfigs.ts";
 import type { PeerHistory } from "./peerHistory.ts";
 import type { PeerPorts } from "./peerPorts.ts";
 import type { PeerOptions } from "./peerOptions.ts";
+import { OutgoingVotes } from "./outgoingVotes.ts";
 import { ReadOnlyService } from "./readOnly.ts";
 import { RepairWait } from "./repairWait.ts";
 import type { ElectionTimes } from "./electionTimes.ts";
@@ -62,6 +63,7 @@ export interface LookingParts {
 export class Looking {
   readonly election: FastLeaderElection;
   readonly repair: RepairWait;
+  readonly votes: OutgoingVotes;
   readonly #parts: LookingParts;
   readonly #random: () => number;
   readonly #member: LookingMember;
@@ -81,6 +83,7 @@ export class Looking {
     this.#parts = parts;
     this.#random = random;
     this.#member = member;
+    this.votes = new OutgoingVotes(tickTimeMs, (sid, vote) => ports.network.notify(sid, vote));
     this.election = new FastLeaderElection(this.#standing(), config.forElection, this.#electionEffects(), {
       ...setup.election,
       reconfigEnabled,
@@ -91,7 +94,7 @@ export class Looking {
   }
 
   get nextDueMs(): number {
-    return Math.min(this.election.deadlineMs, this.#lookMs, this.#readOnly.nextDueMs);
+    return Math.min(this.election.deadlineMs, this.#lookMs, this.#readOnly.nextDueMs, this.votes.nextDueMs);
   }
 
   /** Why this server withholds its vote or candidacy, and what an operator can do; null if it does not. */
@@ -113,6 +116,7 @@ export class Looking {
   /** A notification from `sid` has arrived. `act` must follow. */
   heard(sid: bigint, notification: Notification): void {
     const { setup, clock } = this.#parts;
+    this.votes.onReceived(clock.monotonicMs);
     // A configuration of another server only counts if reconfigurations are enabled.
     const senderConfig = setup.reconfigEnabled ? this.#heardConfigs.read(notification.config) : null;
     this.election.heard(sid, { ...notification, senderConfig }, clock.monotonicMs);
@@ -121,6 +125,7 @@ export class Looking {
   /** `act` must follow. */
   tick(): void {
     const now = this.#parts.clock.monotonicMs;
+    this.votes.tick(now);
     if (now >= this.#lookMs) this.look();
     this.election.tick(now);
     if (this.#decision === null) this.#readOnly.tick(now);
@@ -207,7 +212,7 @@ export class Looking {
   #electionEffects(): ElectionEffects {
     const { setup, ports, clock } = this.#parts;
     return {
-      send: (sid, notification) => ports.network.notify(sid, notification),
+      send: (sid, notification) => this.votes.send(sid, notification),
       decided: (state, vote) => (this.#decision = { state, vote }),
       adopt: ({ text }, restart) => {
         const config = this.#heardConfigs.read(text);

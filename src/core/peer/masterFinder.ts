@@ -106,6 +106,10 @@ export class MasterFinder {
     const role = isParticipant ? "FOLLOWING" : "OBSERVING";
     const via = master.port === "quorum" ? "" : `, its master server ${master.sid}`;
     ports.report("info", `${role}: the leader is server ${leaderSid}${via}`);
+    // DIFFERS: Apache ZooKeeper always waits for initLimit. A server that can send but not receive may win an
+    // election, and no write commits until its followers give up. Later attempts allow for a slow leader.
+    const discoveryLimit =
+      isParticipant && this.#vainCalls === 0 ? Math.min(syncLimit, initLimit) : initLimit;
     const learner = new Learner(
       {
         sid,
@@ -120,7 +124,7 @@ export class MasterFinder {
         configVersion: committed.version,
         proposedConfigVersion: this.#proposedConfigVersion,
       },
-      { tickTimeMs, initLimit, syncLimit, connectLimit, connectDelayMs },
+      { tickTimeMs, initLimit, syncLimit, connectLimit, discoveryLimit, connectDelayMs },
       juteLengthMax,
       master,
       history,

@@ -71,6 +71,8 @@ export class ObserverMasterRole {
         revalidate: (sessionId, timeoutMs, onResponse) =>
           server.revalidations?.validate(sessionId, timeoutMs, onResponse),
         awaitSync: (answer) => server.learnerWrites?.syncs.await(answer),
+        supportsLease: () => learner.leases?.isSupported === true,
+        requestLease: (touchTable, onResponse) => learner.leases?.request(touchTable, onResponse),
         isSession: (sessionId) => server.timeouts.has(sessionId),
         movedAway: (sessionId) => server.connects.disconnectSession(sessionId, "session has moved"),
         touch: (sessionId, timeoutMs) => server.learnerSessions?.touchElsewhere(sessionId, timeoutMs),

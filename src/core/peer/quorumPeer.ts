@@ -360,7 +360,8 @@ export class QuorumPeer implements RoleOwner, LookingMember {
    * A role is over. The next election waits until the disk is idle and everything in the log is applied. As
    * after a restart, a server stands in an election for everything that it has logged.
    */
-  roleOver({ server, uncommitted, reason, isDirty }: RoleEnd): void {
+  roleOver({ server, uncommitted, reason, isDirty, hasLostQuorum }: RoleEnd): void {
+    if (hasLostQuorum === true) this.#looking.votes.withhold(this.#clock.monotonicMs);
     this.#leader = null;
     this.#learning.ended(reason);
     this.report("warn", `the role is over: ${reason}`);

@@ -61,6 +61,8 @@ export interface ServerOptions {
   readonly isGuest?: boolean;
   /** How many ended sessions a leader remembers (`SessionValidator`). Missing means 100,000. */
   readonly endedSessionsMax?: number;
+  /** Whether `SessionLeases` apply. They need a clock that advances by itself. Missing means yes. */
+  readonly sessionLeases?: boolean;
   /** The audit log. Null or missing if it is off. */
   readonly auditLog?: AuditLog | null;
   /** Who listens to the server. Missing if nobody ever does. */

@@ -209,6 +209,7 @@ export class ZooKeeperServer extends ServedClients {
   tick(): void {
     const now = this.clock.monotonicMs;
     this.goOn();
+    this.leases.tick();
     this.#unknownSessions.closeSome(expiriesPerTickMax, (id) => this.leaderWrites?.closeSession(id));
     if (this.#expiries !== null) this.sessions.expireDue(now, this.#expiries, expiriesPerTickMax);
     this.connections.closeSilent(now);
@@ -223,6 +224,7 @@ export class ZooKeeperServer extends ServedClients {
     if (this.#unknownSessions.areLeft || this.hasWorkLeft) return this.clock.monotonicMs;
     return Math.min(
       this.sessions.nextDueMs,
+      this.leases.nextDueMs,
       this.connections.nextDueMs,
       this.#containers?.nextDueMs ?? Infinity,
       this.queue.nextDueMs,

@@ -53,10 +53,15 @@ export class LearnerSessions<Connection extends object = object> implements Glob
     return this.#sessionById.get(id);
   }
 
-  touch(session: Session<Connection>): boolean {
+  touch(session: Session<Connection>, nowMs: number): boolean {
     if (session.closing) return false;
+    session.touchedMs = nowMs;
     this.#touched.add(session);
     return true;
+  }
+
+  extend(): boolean {
+    return false;
   }
 
   /** Notes that a session was active on an observer that learns from this server. */

@@ -21,6 +21,9 @@ export class Session<Connection extends object = object> implements Expiring {
   connection: Connection | null = null;
   /** Belongs to the tracker's queue. */
   expiryMs: number = notQueued;
+  /** On a learner: the time of the last touch, and of the last one that the leader has confirmed. */
+  touchedMs = 0;
+  confirmedMs = 0;
 
   constructor(id: bigint, timeoutMs: number, local: boolean) {
     this.id = id;
@@ -53,6 +56,8 @@ export interface Sessions<Connection extends object> {
   create(id: bigint, timeoutMs: number, nowMs: number): Session<Connection>;
   get(id: bigint): Session<Connection> | undefined;
   touch(session: Session<Connection>, nowMs: number): boolean;
+  /** Keeps the session alive for at least `timeoutMs`. Returns false if it is closing or not expired here. */
+  extend(session: Session<Connection>, timeoutMs: number, nowMs: number): boolean;
   checkOwner(session: Session<Connection> | undefined, owner: object): ErrorCode;
   setOwner(session: Session<Connection> | undefined, owner: object): ErrorCode;
   /** Notes that the session's connection is gone. The session lives on. */

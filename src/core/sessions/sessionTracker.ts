@@ -64,6 +64,13 @@ export class SessionTracker<Connection extends object = object> implements Globa
     return true;
   }
 
+  /** Unlike `touch`, this never brings the expiry forward, which would cut short a lease. */
+  extend(session: Session<Connection>, timeoutMs: number, nowMs: number): boolean {
+    if (session.closing || session.expiryMs === notQueued) return false;
+    if (nowMs + timeoutMs >= session.expiryMs) this.#queue.update(session, timeoutMs, nowMs);
+    return true;
+  }
+
   /**
    * Tells whether a request that arrived through `owner` may act for the session. Returns OK, UNKNOWNSESSION,
    * SESSIONEXPIRED if it is closing, or SESSIONMOVED if it is attached elsewhere. A session without an owner

@@ -49,6 +49,8 @@ export class UpgradeableSessions<Connection extends object = object> implements 
   upgrade(session: Session<Connection>, nowMs: number): void {
     this.#local.remove(session);
     session.local = false;
+    // The leader starts the timeout when it receives the createSession, with the timeout that is logged.
+    session.confirmedMs = nowMs - Math.max(0, session.timeoutMs - session.createdTimeoutMs);
     this.#global.track(session, nowMs);
   }
 
@@ -58,6 +60,10 @@ export class UpgradeableSessions<Connection extends object = object> implements 
 
   touch(session: Session<Connection>, nowMs: number): boolean {
     return this.#of(session).touch(session, nowMs);
+  }
+
+  extend(session: Session<Connection>, timeoutMs: number, nowMs: number): boolean {
+    return this.#of(session).extend(session, timeoutMs, nowMs);
   }
 
   checkOwner(session: Session<Connection> | undefined, owner: object): ErrorCode {

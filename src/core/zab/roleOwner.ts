@@ -20,6 +20,8 @@ export interface RoleEnd {
   readonly reason: string;
   /** Whether the tree in memory differs from the one on disk. */
   readonly isDirty: boolean;
+  /** Whether a leader has lost contact with its followers. */
+  readonly hasLostQuorum?: boolean;
 }
 
 /** The member that leads or learns, as its role sees it. */

@@ -64,7 +64,8 @@ export class VirtualSessionClock implements SessionClock {
         return startWallMs + nowMs();
       },
     };
-    return { options: { ...options, tickTimeMs: endlessTickMs, containersPerMinuteMax: 0 }, clock };
+    const timeless = { tickTimeMs: endlessTickMs, containersPerMinuteMax: 0, sessionLeases: false };
+    return { options: { ...options, ...timeless }, clock };
   }
 }
 

@@ -71,6 +71,7 @@ export class LearnerRun {
       see: unasked,
       activate: unasked,
       pinged: unasked,
+      onLeaseResponse: unasked,
       revalidated: unasked,
       synced: unasked,
       report: (_, message) => this.#tell(message),

@@ -124,6 +124,8 @@ export class ClientConnection implements Watcher, Expiring {
   /** Requests that were read and not answered yet. */
   outstandingCount = 0;
   readonly establishedMs: number;
+  /** When the connection was accepted, in ms of the monotonic clock. */
+  acceptedMs = 0;
   lastTriggerNumber = 0;
   /** Used by the expiry queue for silent connections. */
   expiryMs: number = notQueued;

@@ -62,6 +62,7 @@ export class Connections {
       return null;
     }
     const connection = new ClientConnection(origin, clock.wallMs, waiting);
+    connection.acceptedMs = clock.monotonicMs;
     this.#all.add(connection);
     if (!origin.secure) {
       if (isLoopback(origin.remoteAddress)) stats.nonMtlsLocalConnCount++;

@@ -5,6 +5,7 @@ import type { RequestAccount } from "../telemetry/requestAccount.ts";
 import { frameLengthBytes } from "./replyFrame.ts";
 import type { ClientConnection } from "./clientConnection.ts";
 import type { Connections } from "./connections.ts";
+import type { SessionLeases } from "./sessionLeases.ts";
 import type { ThrottledRequests } from "./throttledRequests.ts";
 import type { ServerState } from "../serverState.ts";
 
@@ -17,13 +18,16 @@ export class Replies {
   readonly #connections: Connections;
   readonly #queue: ThrottledRequests;
   readonly #account: RequestAccount;
+  readonly #leases: SessionLeases;
 
   constructor(
     state: ServerState,
     connections: Connections,
     queue: ThrottledRequests,
     account: RequestAccount,
+    leases: SessionLeases,
   ) {
+    this.#leases = leases;
     this.#account = account;
     this.#state = state;
     this.#connections = connections;
@@ -59,9 +63,10 @@ export class Replies {
     this.#queue.requestDone();
   }
 
-  /** Tells the shell, once per turn, that there is something to write. */
+  /** Tells the shell, once per turn, that there is something to write, if the session's lease allows it. */
   wrote(connection: ClientConnection): void {
     if (connection.flushing || connection.phase === "closed") return;
+    if (!this.#leases.mayFlush(connection)) return;
     connection.flushing = true;
     this.#state.effects.flush(connection);
   }

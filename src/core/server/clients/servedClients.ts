@@ -9,6 +9,7 @@ import { DeadWatchers } from "../telemetry/deadWatchers.ts";
 import { RefusalReports } from "../telemetry/refusalReports.ts";
 import { RequestAccount } from "../telemetry/requestAccount.ts";
 import { Replies } from "./replies.ts";
+import { SessionLeases } from "./sessionLeases.ts";
 import { ThrottledRequests } from "./throttledRequests.ts";
 import { ServerState } from "../serverState.ts";
 
@@ -25,6 +26,7 @@ export class ServedClients extends ServerState {
   readonly connections: Connections;
   readonly guessers: SuperPasswordGuesses;
   readonly queue: ThrottledRequests;
+  readonly leases: SessionLeases;
   readonly replies: Replies;
   readonly answers: ConnectAnswers;
   readonly events: WatchEvents;
@@ -42,7 +44,8 @@ export class ServedClients extends ServerState {
     this.connections = new Connections(this, this.memory, this.refusals, this.account, this.deadWatchers);
     this.guessers = new SuperPasswordGuesses(this.connections, clock);
     this.queue = new ThrottledRequests(this, this.connections);
-    this.replies = new Replies(this, this.connections, this.queue, this.account);
+    this.leases = new SessionLeases(this, this.connections);
+    this.replies = new Replies(this, this.connections, this.queue, this.account, this.leases);
     this.answers = new ConnectAnswers(this, this.connections, this.replies);
     this.events = new WatchEvents(watches, options.access, metrics, stats, this.replies, this.taps);
     tree.listener = this.events;

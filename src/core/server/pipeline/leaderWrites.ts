@@ -290,6 +290,9 @@ export class LeaderWrites implements Writes, ExpirySink<ClientConnection> {
       message: "session expired",
       details: { session: formatHex(session.id), timeoutMs: session.timeoutMs },
     });
+    // A lock holder must be disconnected before any other client can see its znodes disappear.
+    if (session.connection !== null && this.#server.tree.ephemeralCountOf(session.id) > 0)
+      this.#server.connections.close(session.connection, "session closed");
     this.closeSession(session.id);
   }
 

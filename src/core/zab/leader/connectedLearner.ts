@@ -119,6 +119,8 @@ export class ConnectedLearner {
   isParticipant = false;
   /** Whether it serves clients: it has acknowledged UPTODATE. */
   servesClients = false;
+  /** Whether it disconnects its clients before their sessions can expire: it has sent a LEASE request. */
+  keepsLeases = false;
   /** How it is being brought up to date; null before and after that. */
   syncKind: SyncKind | null = null;
   /** The last zxid in its log, from ACKEPOCH. */

@@ -17,6 +17,7 @@ import { CommitFeed } from "./commitFeed.ts";
 import type { ConnectedLearner, LearnerPhase } from "./connectedLearner.ts";
 import { LearnerCatchUp, type CatchUpSource } from "./learnerCatchUp.ts";
 import { leadingContact } from "./leadingContact.ts";
+import { LeaseGrants } from "./leaseGrants.ts";
 import { LearnerRequests } from "./learnerRequests.ts";
 import { LearnerConnections, type LearnersNetwork } from "./learnerConnections.ts";
 import { QuorumPings, type PingingLeader } from "./quorumPings.ts";
@@ -72,6 +73,8 @@ export class Leader {
   readonly #catchUp: LearnerCatchUp;
   readonly #agreement: EpochAgreement;
   #server: ZooKeeperServer | null = null;
+  /** Null until the ensemble is established. */
+  #leases: LeaseGrants | null = null;
   #nextPingMs: number;
   #isWholeTick = false;
   #establishedMs = 0;
@@ -154,7 +157,7 @@ export class Leader {
 
   /** When `tick` is due. */
   get nextDueMs(): number {
-    return Math.min(this.#nextPingMs, this.#agreement.deadlineMs);
+    return Math.min(this.#nextPingMs, this.#agreement.deadlineMs, this.#leases?.nextDueMs ?? Infinity);
   }
 
   // ---- inputs -----------------------------------------------------------------------------------
@@ -167,6 +170,7 @@ export class Leader {
   tick(): void {
     const now = this.#nowMs();
     this.#agreement.tick(now);
+    if (!this.#isOver) this.#leases?.tick();
     if (now < this.#nextPingMs || this.#isOver) return;
     this.#nextPingMs = now + this.#setup.tickTimeMs / 2;
     this.learners.tick();
@@ -174,20 +178,21 @@ export class Leader {
     if (this.#isExhausted) return this.giveUp("its epoch has no zxid left");
     const inTouch = this.#participants(({ deadlineMs }) => deadlineMs >= now);
     if (this.#isWholeTick && !this.#reconfigurations.isQuorum(inTouch) && !this.#goesOnAlone())
-      return this.giveUp("too few followers are in touch");
+      return this.giveUp("too few followers are in touch", true);
     this.#isWholeTick = !this.#isWholeTick;
     // The oracle may allow this server to commit proposals that have waited for it.
     if (this.#setup.configs.oracle?.isNeeded === true) this.#server.writePath.decideAnew();
+    this.#leases?.protectUnresponsive();
     this.#pings.pingAll(true);
   }
 
-  giveUp(reason: string): void {
+  giveUp(reason: string, hasLostQuorum = false): void {
     if (this.#isOver) return;
     this.end(reason);
     const uncommitted: Proposed[] = [];
     for (const { zxid, data } of this.#server?.writePath.outstanding() ?? [])
       if (data !== null) uncommitted.push({ zxid, data });
-    this.#owner.roleOver({ server: this.#server, uncommitted, reason, isDirty: false });
+    this.#owner.roleOver({ server: this.#server, uncommitted, reason, isDirty: false, hasLostQuorum });
   }
 
   /** Ends the role without a word to its owner. All learners have to look for a leader again. */
@@ -234,6 +239,7 @@ export class Leader {
       case "synced":
       case "serving":
         if (type === PacketType.ACK) return this.#feed.acked(learner, zxid);
+        if (type === PacketType.LEASE) return this.#leases?.onRequest(learner, data ?? none);
         return this.#requests.take(learner, packet);
       default:
         return this.learners.drop(learner, `${packetTypeName(type)} came out of turn`);
@@ -339,6 +345,7 @@ export class Leader {
     const role = { kind: "leader", sid, quorum, epochZxid, learners, ensemble, proofs: this.#pings } as const;
     const server = this.#owner.established(role, epoch);
     this.#server = server;
+    this.#leases = new LeaseGrants(server, this.learners, this.#pings, this.#setup.tickTimeMs);
     if (designatedLeader !== sid) server.writePath.stopCommitting();
     for (const learner of this.learners) if (learner.phase === "synced") this.#catchUp.finish(learner);
   }
@@ -374,6 +381,7 @@ export class Leader {
       proved: () => {
         this.#requests.answerSyncs();
         this.#server?.freshReads?.proved();
+        this.#leases?.onProof();
       },
     };
   }

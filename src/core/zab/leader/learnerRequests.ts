@@ -77,7 +77,7 @@ export class LearnerRequests {
     const server = this.#server();
     switch (type) {
       case PacketType.PING:
-        if (server !== null) touchSessions(server, data ?? none);
+        if (server !== null) touchSessions(server, learner, data ?? none);
         return this.#pings.answered(learner);
       case PacketType.REVALIDATE:
         return this.#onRevalidate(server, learner, data ?? none);
@@ -159,13 +159,18 @@ export class LearnerRequests {
 }
 
 /** Keeps the sessions alive that a learner has heard from since its last answer. */
-function touchSessions({ sessions, clock }: ZooKeeperServer, touchTable: Uint8Array): void {
+function touchSessions(
+  { sessions, clock }: ZooKeeperServer,
+  learner: ConnectedLearner,
+  touchTable: Uint8Array,
+): void {
   const { monotonicMs } = clock;
   for (const { sessionId, timeout } of TouchTable.decode(touchTable)) {
     const session = sessions.get(sessionId);
     if (session === undefined) continue;
-    session.timeoutMs = timeout;
-    sessions.touch(session, monotonicMs);
+    // A late touch from the client's previous server must not shorten the timeout that it has now.
+    if (session.owner === null || session.owner === learner) session.timeoutMs = timeout;
+    sessions.extend(session, timeout, monotonicMs);
   }
 }
 

@@ -1,4 +1,4 @@
-import { PacketType } from "../../../../protocol/records/quorum.ts";
+import { leaseSupport, PacketType } from "../../../../protocol/records/quorum.ts";
 import { Fifo } from "../../fifo.ts";
 import type { Proofs } from "../../server/role.ts";
 import type { ConnectedLearner } from "./connectedLearner.ts";
@@ -128,6 +128,6 @@ export class QuorumPings implements Proofs {
   #ping(learner: ConnectedLearner): void {
     // A learner passes over the PINGs that come before UPTODATE, and answers all later ones in order.
     if (learner.phase === "serving") learner.pings.sent();
-    this.#learners.send(learner, PacketType.PING, this.#leader.lastProposed(), null);
+    this.#learners.send(learner, PacketType.PING, this.#leader.lastProposed(), leaseSupport);
   }
 }

@@ -2,12 +2,7 @@ import { readableBytesMax } from "../../readableBytes.ts";
 import { JuteWriter } from "../../../../protocol/jute/writer.ts";
 import { formatHex } from "../../../../protocol/longs.ts";
 import { JuteReader } from "../../../../protocol/jute/reader.ts";
-import {
-  PacketType,
-  QuorumPacket,
-  RevalidateRequest,
-  TouchTable,
-} from "../../../../protocol/records/quorum.ts";
+import { PacketType, QuorumPacket, RevalidateRequest } from "../../../../protocol/records/quorum.ts";
 import { assert } from "../../assert.ts";
 import type { AuthId } from "../../auth/authId.ts";
 import type { QuorumConfig } from "../../quorum/quorumConfig.ts";
@@ -21,6 +16,7 @@ import { LateCommits } from "./lateCommits.ts";
 import { timeOfTxn } from "./configTxn.ts";
 import { DigestComparison } from "./digestComparison.ts";
 import { LearnerBroadcast, type BroadcastEffects } from "./learnerBroadcast.ts";
+import { LeaseRenewals } from "./leaseRenewals.ts";
 import { LearnerSync } from "./learnerSync.ts";
 import type { LearnerState, SyncingLearner } from "./syncingLearner.ts";
 
@@ -49,8 +45,10 @@ export interface LearnerTimes {
   /** In ticks. */
   readonly initLimit: number;
   readonly syncLimit: number;
-  /** Time limit for reaching the leader (connectToLearnerMasterLimit); initLimit if absent. */
+  /** Time limit for reaching the leader (connectToLearnerMasterLimit); `discoveryLimit` if absent. */
   readonly connectLimit?: number | undefined;
+  /** Time limit for the leader's silence until synchronization begins; initLimit if absent. */
+  readonly discoveryLimit?: number | undefined;
   /**
    * Maximum pause between two attempts to connect, in ms (zookeeper.leaderConnectDelayDuringRetryMs); 100 if
    * absent.
@@ -82,6 +80,8 @@ export class Learner implements LeaderLink, SyncingLearner, BroadcastEffects {
   flushing = false;
   /** The observers that learn from this server; null if it takes none. */
   observers: ObserverMaster | null = null;
+  /** Null until this server serves clients. */
+  leases: LeaseRenewals | null = null;
   readonly master: Master;
   readonly #history: LearnerHistory;
   readonly #network: LearnerNetwork;
@@ -98,6 +98,8 @@ export class Learner implements LeaderLink, SyncingLearner, BroadcastEffects {
   #dials = 0;
   #redialMs = Number.POSITIVE_INFINITY;
   #isConnected = false;
+  /** True until the first packet after LEADERINFO. */
+  #isInDiscovery = true;
   #isHeld = false;
   #isOver = false;
   #heardMs: number;
@@ -187,6 +189,7 @@ export class Learner implements LeaderLink, SyncingLearner, BroadcastEffects {
     this.heardFromLeader();
     if (this.#broadcast !== null) return this.#broadcast.packet(packet);
     if (!this.isAnswered) this.#answeredMs = this.#nowMs();
+    else this.#isInDiscovery = false;
     this.#sync.packet(packet);
   }
 
@@ -226,13 +229,15 @@ export class Learner implements LeaderLink, SyncingLearner, BroadcastEffects {
     const now = this.#nowMs();
     if (this.#isOver) return;
     if (now >= this.#redialMs) this.#dial();
+    this.leases?.tick();
     if (now < this.#silentMs()) return;
     if (this.#broadcast === null && this.#isConnected) this.#sync.lost("the leader is silent");
     else this.fail("the leader is silent", false);
   }
 
   get nextDueMs(): number {
-    return this.#isOver ? Number.POSITIVE_INFINITY : Math.min(this.#redialMs, this.#silentMs());
+    if (this.#isOver) return Infinity;
+    return Math.min(this.#redialMs, this.#silentMs(), this.leases?.nextDueMs ?? Infinity);
   }
 
   /** Ends the role. */
@@ -245,8 +250,10 @@ export class Learner implements LeaderLink, SyncingLearner, BroadcastEffects {
   /** When the leader counts as silent. Time that the own disk takes is not counted. */
   #silentMs(): number {
     if (this.#isHeld || (this.#sync.isBusy && !this.#sync.isReceiving)) return Number.POSITIVE_INFINITY;
-    const { tickTimeMs, initLimit, syncLimit, connectLimit = initLimit } = this.#times;
+    const { tickTimeMs, initLimit, syncLimit, discoveryLimit = initLimit } = this.#times;
+    const { connectLimit = discoveryLimit } = this.#times;
     if (!this.#isConnected) return this.#heardMs + tickTimeMs * connectLimit;
+    if (this.#isInDiscovery) return this.#heardMs + tickTimeMs * discoveryLimit;
     return this.#heardMs + tickTimeMs * (this.#broadcast === null ? initLimit : syncLimit);
   }
 
@@ -269,6 +276,7 @@ export class Learner implements LeaderLink, SyncingLearner, BroadcastEffects {
     assert(this.#server === null, "a learner began to serve twice");
     const server = this.#owner.established({ kind: "learner", leader: this }, this.#sync.epoch);
     this.#server = server;
+    this.leases = new LeaseRenewals(server, (type, zxid, data) => this.#write(type, zxid, data));
     const { followerSyncTime, observerSyncTime } = server.metrics.summaries;
     (this.#isParticipant ? followerSyncTime : observerSyncTime).add(this.#nowMs() - this.#answeredMs);
     server.account.log.follows = true;
@@ -318,10 +326,13 @@ export class Learner implements LeaderLink, SyncingLearner, BroadcastEffects {
     this.#write(PacketType.ACK, zxid);
   }
 
-  pinged(zxid: bigint): void {
+  pinged(zxid: bigint, supportsLease: boolean): void {
     this.#commits.look(this.#broadcast?.oldestZxid ?? null, this.#nowMs());
-    const touches = this.#serving.learnerSessions?.takeTouched() ?? [];
-    this.#write(PacketType.PING, zxid, TouchTable.encode(touches));
+    this.leases?.onPing(zxid, supportsLease);
+  }
+
+  onLeaseResponse(response: Uint8Array): void {
+    this.leases?.onResponse(response);
   }
 
   revalidated(sessionId: bigint, isValid: boolean): void {

@@ -3,6 +3,7 @@ import { formatHex } from "../../../../protocol/longs.ts";
 import {
   ActivateInfo,
   InformAndActivate,
+  leaseSupport,
   PacketType,
   packetTypeName,
   RevalidateResponse,
@@ -32,7 +33,9 @@ export interface BroadcastEffects {
   /** Sends one ACK for a proposal that is on disk. */
   ack(zxid: bigint): void;
   /** The leader asks for a sign of life, and for the sessions that the learner has heard from. */
-  pinged(zxid: bigint): void;
+  pinged(zxid: bigint, supportsLease: boolean): void;
+  /** The response to the oldest LEASE request has arrived. */
+  onLeaseResponse(response: Uint8Array): void;
   revalidated(sessionId: bigint, isValid: boolean): void;
   /** The oldest pending sync can be answered. */
   synced(): void;
@@ -112,7 +115,9 @@ export class LearnerBroadcast {
   #take({ type, zxid, data }: QuorumPacket): void {
     switch (type) {
       case PacketType.PING:
-        return this.#effects.pinged(zxid);
+        return this.#effects.pinged(zxid, data?.[0] === leaseSupport[0]);
+      case PacketType.LEASE:
+        return this.#effects.onLeaseResponse(data ?? none);
       case PacketType.PROPOSAL:
         return this.#propose({ zxid, data: keep(data ?? none) });
       case PacketType.COMMITANDACTIVATE:

@@ -3,6 +3,7 @@ import { OpCode } from "../../../../protocol/opcodes.ts";
 import {
   InformAndActivate,
   LearnerRequest,
+  leaseSupport,
   PacketType,
   packetTypeName,
   RevalidateRequest,
@@ -41,6 +42,10 @@ export interface MasteringFollower extends Pick<RoleOwner, "report"> {
   awaitSync(answer: () => void): void;
   /** Sends a REVALIDATE to the leader. `onResponse` is called in a later input. */
   revalidate(sessionId: bigint, timeoutMs: number, onResponse: (valid: boolean) => void): void;
+  /** Whether the leader supports LEASE. */
+  supportsLease(): boolean;
+  /** Forwards a LEASE request to the leader. `onResponse` is called in a later input. */
+  requestLease(touchTable: Uint8Array, onResponse: (response: Uint8Array) => void): void;
   /** Reports to the leader that a session is alive. */
   touch(sessionId: bigint, timeoutMs: number): void;
   /** Whether the session is global. */
@@ -137,8 +142,9 @@ export class ObserverMaster {
     if (now < this.#nextPingMs || this.#isOver) return;
     this.#nextPingMs = now + this.#setup.tickTimeMs / 2;
     this.learners.tick();
+    const data = this.#follower.supportsLease() ? leaseSupport : null;
     for (const learner of this.learners)
-      if (learner.isForwarding) this.learners.send(learner, PacketType.PING, this.#lastForwarded, null);
+      if (learner.isForwarding) this.learners.send(learner, PacketType.PING, this.#lastForwarded, data);
   }
 
   /** The follower stops or has lost its leader. The observers have to find another master. */
@@ -193,6 +199,8 @@ export class ObserverMaster {
         for (const { sessionId, timeout } of TouchTable.decode(data ?? none))
           this.#follower.touch(sessionId, timeout);
         return;
+      case PacketType.LEASE:
+        return this.#onLease(learner, data ?? none);
       case PacketType.REVALIDATE:
         return this.#onRevalidate(learner, packet);
       case PacketType.REQUEST:
@@ -203,6 +211,15 @@ export class ObserverMaster {
           `server ${learner.sid} has sent ${packetTypeName(type)}, which is ignored`,
         );
     }
+  }
+
+  #onLease(learner: ConnectedLearner, touchTable: Uint8Array): void {
+    if (!this.#follower.supportsLease()) return this.learners.drop(learner, "LEASE was not offered");
+    // A malformed table has to fail here. The leader would disconnect this follower for it.
+    TouchTable.decode(touchTable);
+    this.#follower.requestLease(touchTable, (response) =>
+      this.learners.send(learner, PacketType.LEASE, -1n, response),
+    );
   }
 
   #onRevalidate(learner: ConnectedLearner, packet: QuorumPacket): void {

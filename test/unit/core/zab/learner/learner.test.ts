@@ -179,3 +179,24 @@ describe("a learner that does not reach its leader", () => {
     expect(dialled({}, 9000)).to.have.length(4);
   });
 });
+
+describe("a learner whose elected leader cannot hear it", () => {
+  const discoveryLimit = 2;
+  const steps: readonly ((learner: Learner) => void)[] = [
+    (learner) => learner.begin(),
+    (learner) => learner.connected(),
+    (learner) =>
+      learner.packet({ type: PacketType.LEADERINFO, zxid: zxidOf(2, 0), data: null, authinfo: null }),
+  ];
+
+  for (const [i, what] of ["a connection", "LEADERINFO", "the synchronization"].entries())
+    it(`waits for ${what} no longer than the discovery limit`, () => {
+      const clock = { nowMs: 0 };
+      const { learner, done, finishDisk } = subject(clock, { discoveryLimit });
+      for (const step of steps.slice(0, i + 1)) step(learner);
+      finishDisk();
+      clock.nowMs = discoveryLimit * times.tickTimeMs;
+      learner.tick();
+      expect(done.at(-1)).to.match(/^give up/);
+    });
+});

@@ -18,6 +18,7 @@ class Subject {
         return mustLeave;
       },
       pinged: () => undefined,
+      onLeaseResponse: () => undefined,
       revalidated: () => undefined,
       synced: () => undefined,
       fail: (reason) => this.done.push(`fail: ${reason}`),

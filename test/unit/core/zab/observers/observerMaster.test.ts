@@ -40,6 +40,8 @@ class Subject {
   readonly touched: string[] = [];
   readonly movedAway: bigint[] = [];
   readonly revalidations: ((valid: boolean) => void)[] = [];
+  readonly leaseRequests: ((response: Uint8Array) => void)[] = [];
+  supportsLease = false;
   syncs: (() => void)[] = [];
   lastZxid = zxid(4);
   nowMs = 0;
@@ -65,6 +67,8 @@ class Subject {
       toLeader: (packet) => void this.toLeader.push(packet),
       awaitSync: (answer) => void this.syncs.push(answer),
       revalidate: (_sessionId, _timeoutMs, onResponse) => void this.revalidations.push(onResponse),
+      supportsLease: () => this.supportsLease,
+      requestLease: (_touchTable, onResponse) => void this.leaseRequests.push(onResponse),
       isSession: () => true,
       movedAway: (sessionId) => void this.movedAway.push(sessionId),
       touch: (sessionId, timeoutMs) => void this.touched.push(`${sessionId} for ${timeoutMs}`),
@@ -280,6 +284,21 @@ describe("a master of observers", () => {
     expect(subject.closed).to.deep.equal(["9: server 9 is silent"]);
     expect(silent.isClosed).to.equal(true);
     expect(subject.master.syncedObservers).to.equal(1);
+  });
+
+  it("offers LEASE only if its leader does, and forwards the request and the response", () => {
+    const observer = subject.observer(9n);
+    const offers = [false, true].map((supportsLease) => {
+      subject.supportsLease = supportsLease;
+      subject.nowMs += 500;
+      subject.master.tick();
+      return subject.packets(observer)[0].data !== null;
+    });
+    expect(offers).to.deep.equal([false, true]);
+    subject.send(observer, PacketType.LEASE, -1n, TouchTable.encode([{ sessionId: 5n, timeout: 400 }]));
+    expect(subject.heard(observer)).to.deep.equal([]);
+    subject.leaseRequests[0](TouchTable.encode([]));
+    expect(subject.heard(observer)).to.deep.equal(["LEASE -1"]);
   });
 
   it("disconnects its observers when it ends", () => {

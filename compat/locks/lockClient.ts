@@ -1,0 +1,53 @@
+import { execFileSync, spawn, type ChildProcess } from "node:child_process";
+import { join } from "node:path";
+import { createInterface } from "node:readline";
+
+const here = import.meta.dirname;
+
+/** Installs or compiles what a library's holder program needs, and returns its command. */
+export function buildHolder(library: string, directory: string): readonly string[] {
+  const run = (program: string, args: readonly string[], cwd = here): string =>
+    execFileSync(program, args, { cwd, encoding: "utf8" }).trim();
+  switch (library) {
+    case "kazoo":
+      return [join(run("../python/environment", []), "bin/python"), join(here, "holder.py")];
+    case "curator": {
+      const jars = `${run("../curator/suite", ["--jars"])}/*`;
+      run("javac", ["-cp", jars, "-d", directory, "Holder.java"]);
+      const flags = ["-XX:TieredStopAtLevel=1", "-Dzookeeper.sasl.client=false"];
+      return ["java", ...flags, "-cp", `${directory}:${jars}`, "Holder"];
+    }
+    case "go":
+      // The module of the Go suite pins the library's version.
+      run("go", ["build", "-o", join(directory, "holder"), join(here, "go/holder.go")], join(here, "../go"));
+      return [join(directory, "holder")];
+    default:
+      throw new Error(`unknown library ${library}`);
+  }
+}
+
+/** A running holder program, with the events that it has printed. */
+export class LockClient {
+  readonly name: string;
+  readonly events: { readonly name: string; readonly atMs: number }[] = [];
+  readonly #process: ChildProcess;
+
+  constructor(name: string, [program, ...args]: readonly string[]) {
+    this.name = name;
+    const child = spawn(program, args, { stdio: ["pipe", "pipe", "ignore"] });
+    this.#process = child;
+    createInterface(child.stdout).on("line", (line) => {
+      if (/^(ready|suspended|resumed|taken)$/.test(line))
+        this.events.push({ name: line, atMs: performance.now() });
+    });
+  }
+
+  /** When the event first occurred; undefined if it has not. */
+  timeOf(event: string): number | undefined {
+    return this.events.find(({ name }) => name === event)?.atMs;
+  }
+
+  stop(): void {
+    this.#process.kill("SIGKILL");
+  }
+}
