@@ -2,6 +2,7 @@ import { closeSync, fsyncSync, openSync, readFileSync, renameSync, rmSync } from
 import { dirname, resolve } from "node:path";
 import type { ConfigFiles } from "../../core/peer/storedConfigs.ts";
 import { QuorumConfig } from "../../core/quorum/quorumConfig.ts";
+import { ZabraError } from "../../core/zabraError.ts";
 import type { Log } from "../log/log.ts";
 import { inPropertiesOrder } from "../../core/java/propertiesOrder.ts";
 import { syncFolderNow, type Warn } from "../../node/folderSync.ts";
@@ -87,8 +88,9 @@ export class DynamicFiles implements ConfigFiles {
   }
 
   /**
-   * Stores a configuration in dataDir, then beside zoo.cfg. As in Apache, the server survives a failure of
-   * both, but may forget the configuration at a restart.
+   * Stores a configuration in dataDir, then beside zoo.cfg. Throws if both fail. DIFFERS: ZooKeeper
+   * continues, acknowledges a configuration that it forgets at a restart, and may then help to split the
+   * ensemble.
    *
    * @param isForDataOnly Whether zoo.cfg keeps its list.
    */
@@ -113,9 +115,10 @@ export class DynamicFiles implements ConfigFiles {
     const reason = `the list of members cannot be kept beside ${configFile} (${String(unsaved)})`;
     if (isKept && unkept === null)
       return this.#log.warn(`${reason}: it is in ${dataDir}, where the next start finds it`);
-    this.#log.error(
-      { err: unkept ?? unsaved },
-      `${reason}; after a restart this server would go by an older one: make the folder writable`,
+    throw new ZabraError(
+      `${reason}${isKept ? `, nor in ${dataDir} (${String(unkept)})` : ""}`,
+      "free disk space or make the directory writable, then restart the server",
+      { code: "FAILED_DISK" },
     );
   }
 }

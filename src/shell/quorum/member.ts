@@ -5,6 +5,7 @@ import { PeerDisk } from "../../core/peer/peerDisk.ts";
 import type { PeerOptions } from "../../core/peer/peerOptions.ts";
 import type { ElectionNetwork, RoleDoor } from "../../core/peer/peerPorts.ts";
 import { QuorumPeer } from "../../core/peer/quorumPeer.ts";
+import type { ConfigFiles } from "../../core/peer/storedConfigs.ts";
 import type { QuorumConfig } from "../../core/quorum/quorumConfig.ts";
 import type { ServerAddress } from "../../core/quorum/quorumServer.ts";
 import type { ZooKeeperServer } from "../../core/server/zooKeeperServer.ts";
@@ -12,7 +13,6 @@ import type { FileSystem } from "../../core/storage/fileSystem.ts";
 import type { Storage } from "../../core/storage/storage.ts";
 import { DynamicFiles } from "../config/dynamicFiles.ts";
 import type { Restored } from "../disk/liveData.ts";
-import type { Log } from "../log/log.ts";
 import { electionRefusal } from "../net/listenRefusal.ts";
 import { setImmediate, steadyMs } from "../../node/realTime.ts";
 import { UnidentifiedCallers } from "./unidentifiedCallers.ts";
@@ -77,7 +77,7 @@ export class Member implements MemberInputs, ElectionNetwork, ElectionConnection
       master: options.guest?.link(this.#leader) ?? this.#leader,
       learners: this.#learners,
       door: this,
-      configFiles: filesOf(options, host.log),
+      configFiles: filesOf(options, host),
       report: this.report.bind(this),
     };
     this.peer = new QuorumPeer(peerOptions(options), data, ports, host.clock, Math.random);
@@ -200,9 +200,22 @@ function peerOptions({ ensemble, ...options }: MemberOptions): PeerOptions {
   };
 }
 
-function filesOf({ ensemble, folder }: MemberOptions, log: Log): DynamicFiles {
+function filesOf({ ensemble, folder }: MemberOptions, host: MemberHost): ConfigFiles {
   const { configFile, sid, rewritten } = ensemble;
-  return new DynamicFiles(configFile, sid, log, rewritten, dirname(folder));
+  const files = new DynamicFiles(configFile, sid, host.log, rewritten, dirname(folder));
+  const saveOrFail = (save: () => void): void => {
+    try {
+      save();
+    } catch (error) {
+      host.diskFailed(error);
+      // Abort the current input, which would acknowledge the configuration.
+      throw error;
+    }
+  };
+  return {
+    saveProposed: (config) => saveOrFail(() => files.saveProposed(config)),
+    saveCommitted: (config, isLastSeen) => saveOrFail(() => files.saveCommitted(config, isLastSeen)),
+  };
 }
 
 function electionAddresses(addresses: readonly ServerAddress[]): DialTarget[] {

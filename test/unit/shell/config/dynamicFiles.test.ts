@@ -94,6 +94,8 @@ describe("dynamic configuration files", () => {
       join(folder, "missing", "zoo.cfg"),
       2n,
       createLog({ level: "silent", terminal: false }),
+      undefined,
+      folder,
     );
     nowhere.saveProposed(QuorumConfig.fromText(lines.join("\n")));
   });
@@ -205,6 +207,13 @@ describe("dynamic configuration files", () => {
       unwritable().saveCommitted(proposed, true);
       expect(loadConfig({ file }).config.ensemble?.lastSeenConfig).to.equal(null);
       expect(loadConfig({ file }).config.ensemble?.config.version).to.equal(0x100000009n);
+    });
+
+    it("and saving throws if dataDir cannot be written either", () => {
+      const log = createLog({ level: "silent", terminal: false });
+      const files = new DynamicFiles(file, 2n, log, undefined, join(folder, "missing"));
+      expect(() => files.saveProposed(committed)).to.throw(/cannot be kept beside .*, nor in /);
+      expect(() => files.saveCommitted(committed, true)).to.throw(/cannot be kept beside .*, nor in /);
     });
 
     it("until somebody changes the members in zoo.cfg", () => {
