@@ -1,3 +1,5 @@
+import { writeFile } from "node:fs/promises";
+import { join } from "node:path";
 import { expect } from "chai";
 import { createBody, RawClient, text } from "../support/rawClient.ts";
 import { serving, TestEnsemble, word, type TestMember } from "./testEnsemble.ts";
@@ -77,6 +79,72 @@ describe("a server that finds no leader, with readonlymode.enabled", function ()
     expect((await again.ask(2, existsType, text("/refused"), Buffer.of(0))).err).to.equal(-101);
     for (const member of ensemble.members)
       expect(member.lines.filter((line) => /digest/.test(line))).to.deep.equal([]);
+  });
+
+  async function readOnlyClient(member: TestMember): Promise<RawClient> {
+    const reader = await open(member);
+    expect(await reader.connect(10_000, undefined, undefined, true)).to.equal(true);
+    return reader;
+  }
+
+  it("hides a write that was logged but not committed, and still stands for election with it", async () => {
+    ensemble = await TestEnsemble.make(3, [], { "readonlymode.enabled": true, localSessionsEnabled: true });
+    await ensemble.start();
+    const leader = await ensemble.leader();
+    const [first, second] = await ensemble.followers();
+    const writer = await open(leader);
+    await writer.connect();
+    const committed = await writer.ask(1, createType, createBody("/committed"));
+    await first.stop();
+    const isolated = leader.says(new RegExp(`^server ${second.sid} is gone`));
+    const readOnly = serving(leader);
+    const stopped = second.stop();
+    await isolated;
+    // The leader logs this write, and only notices at its next tick that it has no quorum.
+    writer.ask(2, createType, createBody("/uncommitted")).catch(() => undefined);
+    await Promise.all([stopped, readOnly]);
+
+    const reader = await readOnlyClient(leader);
+    expect((await reader.ask(1, existsType, text("/committed"), Buffer.of(0))).err).to.equal(0);
+    const reply = await reader.ask(2, existsType, text("/uncommitted"), Buffer.of(0));
+    expect([reply.err, reply.zxid]).to.deep.equal([-101, committed.zxid]);
+
+    const back = serving(leader);
+    await ensemble.start([first, second]);
+    await back;
+    const zxids = new Set<bigint>();
+    for (const member of ensemble.members) {
+      const client = await open(member);
+      await client.connect();
+      await client.ask(1, syncType, text("/"));
+      const { err, body } = await client.ask(2, existsType, text("/uncommitted"), Buffer.of(0));
+      zxids.add(err === 0 ? body.readBigInt64BE(0) : -1n);
+    }
+    expect(zxids.size, "different views of the write").to.equal(1);
+  });
+
+  it("serves after a restart only if the log ends at a zxid that is known to be committed", async () => {
+    ensemble = await TestEnsemble.make(3, [], { "readonlymode.enabled": true, localSessionsEnabled: true });
+    await ensemble.start();
+    const leader = await ensemble.leader();
+    const [follower] = await ensemble.followers();
+    const writer = await open(follower);
+    await writer.connect();
+    const first = await writer.ask(1, createType, createBody("/first"));
+    await writer.ask(2, createType, createBody("/second"));
+    await Promise.all(ensemble.members.map((member) => member.stop()));
+
+    await ensemble.start([follower]);
+    const reader = await readOnlyClient(follower);
+    expect((await reader.ask(1, existsType, text("/second"), Buffer.of(0))).err).to.equal(0);
+    await follower.stop();
+
+    // This is what a crash between the two commits leaves behind.
+    await writeFile(join(leader.folder, "version-2", "committedZxid"), `0x${first.zxid.toString(16)}\n`);
+    const unavailable = leader.says(/^read-only mode is unavailable/);
+    await leader.start();
+    await unavailable;
+    expect(await (await open(leader)).connect(10_000, undefined, undefined, true)).to.equal(false);
   });
 
   it("does not serve at all without the key", async () => {

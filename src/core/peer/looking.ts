@@ -5,6 +5,7 @@ import type { ElectionEffects, Standing } from "../election/electionEffects.ts";
 import { FastLeaderElection } from "../election/fastLeaderElection.ts";
 import type { Vote } from "../election/vote.ts";
 import type { QuorumConfig } from "../quorum/quorumConfig.ts";
+import type { CommitPoint } from "./commitPoint.ts";
 import { HeardConfigs } from "./heardConfigs.ts";
 import type { MasterFinder } from "./masterFinder.ts";
 import type { StoredConfigs } from "./storedConfigs.ts";
@@ -54,6 +55,7 @@ export interface LookingParts {
   readonly clock: Clock;
   readonly learning: MasterFinder;
   readonly times: ElectionTimes;
+  readonly commitPoint: CommitPoint;
 }
 
 /**
@@ -128,7 +130,7 @@ export class Looking {
     this.votes.tick(now);
     if (now >= this.#lookMs) this.look();
     this.election.tick(now);
-    if (this.#decision === null) this.#readOnly.tick(now);
+    if (this.#decision === null) this.#readOnly.tick(now, this.#parts.commitPoint.isTreeCommitted);
     if (this.#decision === null && now >= this.#explainMs) this.#explainWait();
   }
 
@@ -192,7 +194,7 @@ export class Looking {
   }
 
   #standing(): Standing {
-    const { setup, config, history, learning } = this.#parts;
+    const { setup, config, history, learning, commitPoint } = this.#parts;
     const { data, needsSnapshot } = history;
     // The lowest zxid and epoch say that this server has no data. Its vote does not count.
     if (data.damage !== null)
@@ -200,7 +202,7 @@ export class Looking {
     return {
       sid: setup.sid,
       isParticipant: config.isParticipant,
-      lastLoggedZxid: data.lastZxid,
+      lastLoggedZxid: commitPoint.lastLoggedZxid,
       // As in Apache, a server without a database reports epoch -1.
       currentEpoch: data.lastZxid === -1n ? -1n : BigInt(data.epochs.current),
       isInDoubt: needsSnapshot,

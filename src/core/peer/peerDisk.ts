@@ -1,4 +1,5 @@
 import { readableBytesMax } from "../readableBytes.ts";
+import { readCommittedZxid, writeCommittedZxid } from "../storage/committedZxidFile.ts";
 import { addRepair, admitDamage, isDamage } from "../storage/damage.ts";
 import { writeEpoch, type EpochKind } from "../storage/epochFiles.ts";
 import type { FileSystem } from "../storage/fileSystem.ts";
@@ -91,6 +92,23 @@ export class PeerDisk {
       await writeEpoch(this.#fileSystem, this.#options.folder, which, epoch);
       this.#host.input(done);
     });
+  }
+
+  /** `done` gets null if no zxid can be read. */
+  readCommittedZxid(done: (zxid: bigint | null) => void): void {
+    this.#ask(async () => {
+      const zxid = await readCommittedZxid(this.#fileSystem, this.#options.folder).catch(() => null);
+      this.#host.input(() => done(zxid));
+    });
+  }
+
+  /** A failure is not fatal: it only prevents read-only mode after the next restart. */
+  writeCommittedZxid(zxid: bigint): void {
+    this.#ask(() =>
+      writeCommittedZxid(this.#fileSystem, this.#options.folder, zxid).catch((error: unknown) =>
+        this.#host.warn(`cannot store the last committed zxid for read-only mode: ${errorText(error)}`),
+      ),
+    );
   }
 
   readHistory(zxid: bigint, untilZxid: bigint, bytesMax: number, done: HistoryDone): void {

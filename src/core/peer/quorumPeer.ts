@@ -16,6 +16,7 @@ import { Leader } from "../zab/leader/leader.ts";
 import type { ConnectedLearner } from "../zab/leader/connectedLearner.ts";
 import type { ObserverMaster } from "../zab/observers/observerMaster.ts";
 import type { RoleEnd, RoleOwner } from "../zab/roleOwner.ts";
+import { CommitPoint } from "./commitPoint.ts";
 import { ConfigChanges } from "./configChanges.ts";
 import { MasterFinder } from "./masterFinder.ts";
 import { Looking, type LookingMember } from "./looking.ts";
@@ -49,6 +50,7 @@ export class QuorumPeer implements RoleOwner, LookingMember {
   readonly #search = new LeaderSearch();
   readonly #times: ElectionTimes;
   readonly #restoring: Restoring;
+  readonly #commitPoint: CommitPoint;
   /**
    * True while a role ends with an idle disk and everything applied. The next election then begins at once.
    */
@@ -77,7 +79,12 @@ export class QuorumPeer implements RoleOwner, LookingMember {
     this.#restoring = new Restoring(setup, ports, clock);
     const parts = { setup, config: this.#config, history: this.#history, ports, clock, owner: this };
     this.#learning = new MasterFinder(parts, random, misfits);
-    this.#looking = new Looking({ ...parts, learning: this.#learning, times: this.#times }, random, this);
+    this.#commitPoint = new CommitPoint(setup.readOnlyModeEnabled === true, data, ports.disk);
+    this.#looking = new Looking(
+      { ...parts, learning: this.#learning, times: this.#times, commitPoint: this.#commitPoint },
+      random,
+      this,
+    );
     const { election } = this.#looking;
     this.#changes = new ConfigChanges(this.#config, this.#history, ports, election, misfits);
   }
@@ -171,6 +178,7 @@ export class QuorumPeer implements RoleOwner, LookingMember {
   get nextDueMs(): number {
     return Math.min(
       this.#looking.nextDueMs,
+      this.#commitPoint.nextDueMs,
       this.#leader?.nextDueMs ?? Number.POSITIVE_INFINITY,
       this.#learning.learner?.nextDueMs ?? Number.POSITIVE_INFINITY,
       this.#learning.observerMaster?.nextDueMs ?? Number.POSITIVE_INFINITY,
@@ -182,6 +190,7 @@ export class QuorumPeer implements RoleOwner, LookingMember {
   begin(): void {
     this.#search.begin(this.#clock.monotonicMs);
     this.#history.writeConfigNode();
+    this.#commitPoint.load();
     this.#looking.look();
     this.#act();
   }
@@ -235,6 +244,7 @@ export class QuorumPeer implements RoleOwner, LookingMember {
   tick(): void {
     if (this.#isStopped) return;
     this.#looking.tick();
+    this.#commitPoint.tick(this.#clock.monotonicMs);
     this.#leader?.tick();
     this.#learning.learner?.tick();
     this.#learning.observerMaster?.tick();
@@ -277,6 +287,7 @@ export class QuorumPeer implements RoleOwner, LookingMember {
     this.#restoring.end(this.#restoring.isSafe);
     this.#isStopped = true;
     this.#looking.stop();
+    this.#commitPoint.onRoleOver();
     this.#leader?.end("the server is stopping");
     this.#leader = null;
     this.#learning.stop();
@@ -303,6 +314,7 @@ export class QuorumPeer implements RoleOwner, LookingMember {
 
   elected(state: PeerState, { leader }: Vote): void {
     assert(!this.hasRole, "a role began before the last one was over");
+    this.#commitPoint.applyDeferred();
     if (state === PeerState.LEADING) this.#lead();
     else this.#learning.begin(leader, this.currentVote, this.#looking.election.hasAbstained);
   }
@@ -344,6 +356,7 @@ export class QuorumPeer implements RoleOwner, LookingMember {
     this.report("info", `${mode} in epoch ${epoch}`);
     this.#times.serves(mode === "leader");
     const server = this.#ports.door.openDoor(role, mode);
+    this.#commitPoint.onEstablished(server, this.#clock.monotonicMs);
     if (mode === "follower") this.#learning.follows(server, epoch);
     return server;
   }
@@ -357,8 +370,8 @@ export class QuorumPeer implements RoleOwner, LookingMember {
   }
 
   /**
-   * A role is over. The next election waits until the disk is idle and everything in the log is applied. As
-   * after a restart, a server stands in an election for everything that it has logged.
+   * A role is over. The next election waits until the disk is idle. As after a restart, a server stands
+   * in an election for everything that it has logged.
    */
   roleOver({ server, uncommitted, reason, isDirty, hasLostQuorum }: RoleEnd): void {
     if (hasLostQuorum === true) this.#looking.votes.withhold(this.#clock.monotonicMs);
@@ -368,6 +381,7 @@ export class QuorumPeer implements RoleOwner, LookingMember {
     if (this.#restoring.isSafe) this.#restoring.end(true);
     this.#search.begin(this.#clock.monotonicMs);
     this.#times.ended(server !== null);
+    this.#commitPoint.onRoleOver();
     server?.endRole();
     if (server !== null) this.#ports.door.closeDoor();
     if (this.#isStopped) return;
@@ -376,7 +390,7 @@ export class QuorumPeer implements RoleOwner, LookingMember {
       this.#ports.disk.whenIdle(() => {
         if (this.#isStopped) return;
         if (isDirty) return this.#history.reload(() => this.#next());
-        for (const proposed of uncommitted) this.#history.data.apply(proposed);
+        this.#commitPoint.defer(uncommitted);
         this.#next();
       }),
     );

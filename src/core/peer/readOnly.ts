@@ -15,6 +15,7 @@ export class ReadOnlyService {
   readonly #ports: Pick<PeerPorts, "door" | "report">;
   #beginMs = Number.POSITIVE_INFINITY;
   #server: ZooKeeperServer | null = null;
+  #hasWarned = false;
 
   /** @param isEnabled If false, the service never begins. */
   constructor(isEnabled: boolean, tickTimeMs: number, ports: Pick<PeerPorts, "door" | "report">) {
@@ -30,11 +31,25 @@ export class ReadOnlyService {
   /** A search for a leader begins. It may replace one in progress. */
   looking(nowMs: number): void {
     this.end();
+    this.#hasWarned = false;
     this.#beginMs = nowMs + this.#graceMs;
   }
 
-  tick(nowMs: number): void {
+  /** @param isTreeCommitted See `CommitPoint`. The service does not begin while this is false. */
+  tick(nowMs: number, isTreeCommitted = true): void {
     if (nowMs < this.#beginMs) return;
+    if (!isTreeCommitted) {
+      if (!this.#hasWarned)
+        this.#ports.report(
+          "warn",
+          "read-only mode is unavailable until this server has rejoined a quorum: its last transactions may " +
+            "not be committed",
+        );
+      this.#hasWarned = true;
+      // The stored zxid may not have been read yet.
+      this.#beginMs = nowMs + this.#graceMs;
+      return;
+    }
     this.#beginMs = Number.POSITIVE_INFINITY;
     assert(this.#server === null, "the read-only service began twice");
     this.#ports.report(
