@@ -1,5 +1,7 @@
 // Sessions that ping as clients do, one at each port, in a process of their own; started by stalls.ts.
-import { RawClient } from "../../test/support/rawClient.ts";
+import { CreateMode } from "../../protocol/flags.ts";
+import { OpCode } from "../../protocol/opcodes.ts";
+import { createBody, RawClient } from "../../test/support/rawClient.ts";
 import { pause } from "./members.ts";
 
 /** How they have fared since the process was asked last. */
@@ -32,6 +34,9 @@ async function keepAlive(client: RawClient, port: number): Promise<void> {
 for (const port of ports) {
   const client = await RawClient.open(port);
   if (!(await client.connect(timeoutMs))) throw new Error(`no session on port ${port}`);
+  // An ephemeral znode makes the session depend on its lease.
+  const znode = createBody(`/session-${client.sessionId}`, Buffer.alloc(0), CreateMode.EPHEMERAL);
+  await client.ask(1, OpCode.create, znode);
   void keepAlive(client, port);
 }
 process.on("message", () => {

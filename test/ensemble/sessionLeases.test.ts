@@ -40,6 +40,20 @@ describe("session leases in an ensemble", function () {
     contender.close();
   });
 
+  it("keeps a holder connected while all disks stall for longer than its timeout", async () => {
+    await using ensemble = await startTestServer({ servers: 3, config });
+    const [follower, other] = ensemble.servers.filter(({ isLeader }) => !isLeader);
+    const holder = await connect(follower, Math.ceil(1500 * patience()));
+    const writer = await connect(other, 60_000);
+    expect(await holder.ask(1, OpCode.create, lock)).to.include({ err: 0 });
+    await ensemble.fault({ do: "slow-disk", ms: holder.timeoutMs });
+    const written = writer.ask(1, OpCode.create, createBody("/slow")).then(() => "written");
+    const disconnected = readUntilClosed(holder);
+    expect(await Promise.race([written, disconnected])).to.equal("written");
+    for (const client of [holder, writer]) client.close();
+    await disconnected;
+  });
+
   it("disconnects a holder on a partitioned leader long before syncLimit", async () => {
     await using ensemble = await startTestServer({ servers: 3, config });
     const [leader] = ensemble.servers.filter(({ isLeader }) => isLeader);

@@ -24,6 +24,8 @@ export class Session<Connection extends object = object> implements Expiring {
   /** On a learner: the time of the last touch, and of the last one that the leader has confirmed. */
   touchedMs = 0;
   confirmedMs = 0;
+  /** Whether the session owned ephemeral znodes when this server last sent it anything. */
+  mayHoldLock = false;
 
   constructor(id: bigint, timeoutMs: number, local: boolean) {
     this.id = id;

@@ -12,8 +12,10 @@ const holdAge = 0.3;
 const clientTrust = 1 - holdAge;
 /** How long before the end of its lease a connection is closed. */
 const closeMargin = 0.1;
-/** How long held output waits for a renewal at least. */
-const renewalWait = 0.05;
+/** How long held output waits for a renewal at least, if the client may hold a lock. */
+const holderWait = 0.05;
+/** The same for a client that cannot know of its ephemeral znodes yet. It has had no lease to renew. */
+const newOwnerWait = 0.6;
 
 /** Minimum time between two renewals, so that many sessions share each one. */
 const renewalIntervalMs = 5;
@@ -85,12 +87,15 @@ export class SessionLeases {
   /** Returns whether the connection's output may be sent now. If not, it is flushed after a renewal. */
   mayFlush(connection: ClientConnection): boolean {
     const { session } = connection;
-    if (session === null || !this.#needsLease(connection, session)) {
+    if (session === null) return true;
+    if (!this.#needsLease(connection, session)) {
+      session.mayHoldLock = false;
       if (this.#atRisk.size > 0) this.#forget(connection);
       return true;
     }
     const now = this.#state.clock.monotonicMs;
     const mayFlush = this.#isFresh(connection, session);
+    session.mayHoldLock ||= mayFlush;
     let risk = this.#atRisk.get(connection);
     if (risk === undefined) {
       if (mayFlush && this.#outlastsTrust(connection, session, now)) return true;
@@ -222,6 +227,7 @@ export class SessionLeases {
     const needsLease = this.#needsLease(connection, risk.session);
     const mayFlush = !needsLease || this.#isFresh(connection, risk.session);
     if (mayFlush && risk.heldSinceMs !== null) {
+      risk.session.mayHoldLock = needsLease;
       this.#release(connection, risk);
       if (!connection.stale && !connection.flushing) {
         connection.flushing = true;
@@ -263,7 +269,8 @@ export class SessionLeases {
     }
     const timeoutMs = this.#timeoutMs(connection);
     let closeMs = this.#closeMs(connection, session);
-    if (isSafe && heldSinceMs !== null) closeMs = Math.max(closeMs, heldSinceMs + renewalWait * timeoutMs);
+    const waitMs = (session.mayHoldLock ? holderWait : newOwnerWait) * timeoutMs;
+    if (isSafe && heldSinceMs !== null) closeMs = Math.max(closeMs, heldSinceMs + waitMs);
     risk.dueMs = Math.min(closeMs, this.#state.clock.monotonicMs + renewAge * timeoutMs);
     this.#nextDueMs = Math.min(this.#nextDueMs, risk.dueMs);
   }

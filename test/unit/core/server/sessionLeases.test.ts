@@ -141,6 +141,17 @@ describe("session leases on a learner", () => {
     expect(isServed(client)).to.equal(true);
   });
 
+  it("waits for a slow renewal when an old session creates its first ephemeral znode", () => {
+    const { harness, renewals, client, commit, respond } = setUpLearner({ ownsZnode: false });
+    harness.advance(9500);
+    commit(client.sessionId, creation("/lock", true));
+    expect(isServed(client)).to.equal(false);
+    renewals.tick();
+    harness.advance(2000);
+    respond();
+    expect([client.closed, client.take().length]).to.deep.equal([false, 1]);
+  });
+
   it("renews by a PING reply and a sync if the leader does not support LEASE", () => {
     const { harness, renewals, requests, client, respond } = setUpLearner({ supportsLease: false });
     harness.advance(3400);
@@ -152,6 +163,7 @@ describe("session leases on a learner", () => {
 
   it("does not renew by a sync once the session may have expired", () => {
     const { harness, renewals, client, respond } = setUpLearner({ supportsLease: false });
+    isServed(client);
     harness.advance(9900);
     isServed(client);
     renewals.onPing(0n, false);
