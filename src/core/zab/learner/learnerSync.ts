@@ -192,7 +192,7 @@ export class LearnerSync {
 
   #onLeaderInfo({ type, zxid }: QuorumPacket): void {
     if (type !== PacketType.LEADERINFO) return this.#fail(`${packetTypeName(type)} instead of LEADERINFO`);
-    const { acceptedEpoch, currentEpoch, isDamaged = false } = this.#state;
+    const { acceptedEpoch, currentEpoch, leader, isDamaged = false, hasAbstained = false } = this.#state;
     this.#epoch = epochOf(zxid);
     if (this.#epoch < acceptedEpoch)
       return this.#fail(
@@ -201,7 +201,9 @@ export class LearnerSync {
     if (this.#isAheadOfLeader()) return this.#fail("the leader has not all that this server has logged");
     if (this.#epoch === acceptedEpoch) return this.#ackEpoch(-1);
     this.#phase = "accepting";
-    const done = this.#onDisk(() => this.#ackEpoch(isDamaged ? -1 : currentEpoch));
+    // An established leader needs no quorum for its epoch, so an empty server answers it as Apache does.
+    const isExcluded = isDamaged || (hasAbstained && leader.currentEpoch !== this.#epoch);
+    const done = this.#onDisk(() => this.#ackEpoch(isExcluded ? -1 : currentEpoch));
     this.#history.writeEpoch("accepted", this.#epoch, done);
   }
 

@@ -13,8 +13,10 @@ export interface LearnerState {
   readonly lastLoggedZxid: bigint;
   /** Whether its tree is in doubt. It then reports an empty log and only accepts a snapshot. */
   readonly needsSnapshot: boolean;
-  /** Whether it may have lost transactions that it has acknowledged. Its ACKEPOCH does not count then. */
+  /** Whether it has lost transactions that it may have acknowledged. It then needs a snapshot, too. */
   readonly isDamaged?: boolean;
+  /** Whether it is empty and did not vote for this leader, because its disk may have been replaced. */
+  readonly hasAbstained?: boolean;
   /**
    * The state of the leader at its election. The leader's epoch becomes its current one when it is
    * established.

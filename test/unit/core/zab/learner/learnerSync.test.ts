@@ -183,6 +183,16 @@ describe("a learner until it is up to date", () => {
     expect(older.done.at(-1)).to.match(/^fail: the leader's epoch 2 is older than 3/);
   });
 
+  it("does not count toward the epoch of a new leader if it is empty and has abstained", () => {
+    const empty = { hasAbstained: true, acceptedEpoch: 0, currentEpoch: 0, lastLoggedZxid: 0n };
+    const reportedEpochs = [1, 2].map((currentEpoch) => {
+      const subject = new Subject({ ...empty, leader: { currentEpoch, lastZxid: zxidOf(1, 1) } });
+      const { data } = QuorumPacket.decode(subject.take(PacketType.LEADERINFO, zxidOf(2, 0)).sent[1]);
+      return AckEpoch.decode(data ?? Buffer.alloc(0)).currentEpoch;
+    });
+    expect(reportedEpochs).to.deep.equal([-1, 0]);
+  });
+
   it("does not count again for an epoch that it had already accepted, and refuses an older one", () => {
     const again = new Subject({ acceptedEpoch: 2 }).hear(PacketType.LEADERINFO, zxidOf(2, 0));
     expect(AckEpoch.decode(QuorumPacket.decode(again.sent[1]).data ?? Buffer.alloc(0)).currentEpoch).to.equal(
