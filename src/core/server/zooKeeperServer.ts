@@ -84,7 +84,7 @@ export class ZooKeeperServer extends ServedClients {
     const validator =
       this.learnerSessions === null ? new SessionValidator(this, () => this.writePath.outstanding()) : null;
     this.sessionValidator = validator;
-    const local = localSessions === null ? null : new LocalSessionRequests(this, localSessions, validator);
+    const local = localSessions === null ? null : new LocalSessionRequests(this, localSessions);
     const ends = new SessionEnds();
     const reads = new ReadRequests(this, local);
     const commits = new Commits(this, reads, ends, validator);

@@ -216,8 +216,15 @@ export class LeaderWrites implements Writes, ExpirySink<ClientConnection> {
   /**
    * Submits a write that a learner has sent, for one of its clients or for itself. A request that cannot be
    * decoded gets no answer. The client would also wait in vain with Apache's leader.
+   *
+   * @param confirmedTicket See `SessionValidator.isLateUpgrade`.
    */
-  fromLearner(learner: object, request: LearnerRequest, authIds: readonly AuthId[]): void {
+  fromLearner(
+    learner: object,
+    request: LearnerRequest,
+    authIds: readonly AuthId[],
+    confirmedTicket = 0,
+  ): void {
     const { sessions, clock } = this.#server;
     const { sessionId, cxid, type, body } = request;
     if (this.#writes.isExhausted) return;
@@ -225,7 +232,8 @@ export class LeaderWrites implements Writes, ExpirySink<ClientConnection> {
     // Only Zabra learners report that a client has returned to its local session, so only their upgrades can
     // be recognized as late.
     const isCreate = type === OpCode.createSession;
-    const isLateUpgrade = isCreate && isGeneratedCxid(cxid) && this.#validator.hasEnded(sessionId);
+    const isLateUpgrade =
+      isCreate && isGeneratedCxid(cxid) && this.#validator.isLateUpgrade(sessionId, confirmedTicket);
     if (isCreate && !isLateUpgrade) this.#trackSession(learner, request);
     const session = sessions.get(sessionId);
     const ownerError = sessions.checkOwner(session, learner);

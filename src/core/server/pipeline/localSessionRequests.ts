@@ -14,7 +14,6 @@ import type { Session } from "../../sessions/session.ts";
 import type { UpgradeableSessions } from "../../sessions/upgradeableSessions.ts";
 import type { ClientConnection } from "../clients/clientConnection.ts";
 import type { ServedClients } from "../clients/servedClients.ts";
-import type { SessionValidator } from "./sessionValidator.ts";
 import type { Writes } from "./writes.ts";
 
 /**
@@ -25,16 +24,9 @@ import type { Writes } from "./writes.ts";
 export class LocalSessionRequests implements ExpirySink<ClientConnection> {
   readonly sessions: UpgradeableSessions<ClientConnection>;
   readonly #server: ServedClients;
-  /** Null unless this server is the leader. */
-  readonly #validator: SessionValidator | null;
   readonly #reader = new JuteReader(allocateBytes(0));
 
-  constructor(
-    server: ServedClients,
-    sessions: UpgradeableSessions<ClientConnection>,
-    validator: SessionValidator | null,
-  ) {
-    this.#validator = validator;
+  constructor(server: ServedClients, sessions: UpgradeableSessions<ClientConnection>) {
     this.#server = server;
     this.sessions = sessions;
     this.#reader.lengthMax = this.#server.options.juteLengthMax;
@@ -83,15 +75,13 @@ export class LocalSessionRequests implements ExpirySink<ClientConnection> {
   /**
    * Prepares a local session for a write. If the write creates an ephemeral node, the session becomes global
    * by a createSession that `writes` proposes first. If upgrading is disabled, returns the error for the
-   * client, EPHEMERALONLOCALSESSION. Returns SESSIONEXPIRED if another server has reported the session as
-   * expired, and otherwise 0.
+   * client, EPHEMERALONLOCALSESSION; otherwise 0.
    */
   beforeWrite(writes: Writes, connection: ClientConnection, type: number, body: Uint8Array): number {
     const { session } = connection;
     if (session?.local !== true || !this.#createsEphemeral(type, body)) return ErrorCode.OK;
     const { options, effects, clock } = this.#server;
     if (!options.localSessionsUpgradingEnabled) return ErrorCode.EPHEMERALONLOCALSESSION;
-    if (this.#validator?.hasEnded(session.id) === true) return ErrorCode.SESSIONEXPIRED;
     effects.report({
       level: "info",
       message: "local session becomes one of the ensemble: it creates an ephemeral node",

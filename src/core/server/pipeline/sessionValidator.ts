@@ -6,6 +6,9 @@ import type { Proposal } from "./proposal.ts";
 /** Default for `ServerOptions.endedSessionsMax`. */
 const endedSessionsMax = 100_000;
 
+/** Marks a closed global session. It is later than every ticket. */
+const closed = Infinity;
+
 interface Validation {
   readonly sessionId: bigint;
   /** False if the session was unknown or closing when the request arrived. */
@@ -37,11 +40,11 @@ export class SessionValidator {
   readonly #pending = new Fifo<Validation>();
   readonly #awaitingClose = new Map<bigint, Validation[]>();
   /**
-   * Sessions that the tracker cannot distinguish from the local sessions of other servers: closed global
-   * sessions, and sessions that were reported as expired. Oldest first. A new leader can start without
-   * entries because an election ends all local sessions and discards all forwarded requests.
+   * Sessions that the tracker cannot distinguish from the local sessions of other servers, oldest first. The
+   * value is the ticket with which an unknown session was reported as expired, or `closed`. A new leader can
+   * start without entries because an election ends all local sessions and discards all forwarded requests.
    */
-  readonly #ended = new Map<bigint, "closed" | "reported">();
+  readonly #ended = new Map<bigint, number>();
 
   constructor(server: ServerState, outstanding: () => Iterable<Proposal>) {
     this.#server = server;
@@ -59,9 +62,7 @@ export class SessionValidator {
     const isLocal = session?.local === true;
     let wasLive = false;
     // A local session cannot move to another server.
-    if (session === undefined || (isLocal && owner !== this.#server)) this.#remember(sessionId, "reported");
-    else if (!session.closing) {
-      if (isLocal) this.onLocalResume(sessionId);
+    if (session !== undefined && !session.closing && (!isLocal || owner === this.#server)) {
       session.timeoutMs = timeoutMs;
       wasLive = sessions.touch(session, clock.monotonicMs);
       sessions.setOwner(session, owner);
@@ -69,6 +70,7 @@ export class SessionValidator {
     let zxid = 0n;
     for (const proposal of this.#outstanding()) if (proposal.clientId === sessionId) zxid = proposal.zxid;
     const ticket = isLocal ? 0 : (this.#proofs?.ask() ?? 0);
+    if (session === undefined) this.#remember(sessionId, ticket);
     const validation = { sessionId, wasLive, zxid, ticket, onResult };
     if (this.#isReady(validation)) this.#finish(validation);
     else this.#pending.push(validation);
@@ -82,14 +84,17 @@ export class SessionValidator {
     if (!this.isClosed(sessionId)) this.#ended.delete(sessionId);
   }
 
-  /** Whether the session must not become global, because its client was told that it has ended. */
-  hasEnded(sessionId: bigint): boolean {
-    return this.#ended.has(sessionId);
+  /**
+   * Whether a learner may have sent the session's upgrade before the session was reported as expired.
+   * `confirmedTicket` is the newest ticket whose PING that learner had answered when it sent the upgrade.
+   */
+  isLateUpgrade(sessionId: bigint, confirmedTicket: number): boolean {
+    return confirmedTicket < (this.#ended.get(sessionId) ?? 0);
   }
 
   /** Whether this leader has closed the session. Only tracked if local sessions are enabled. */
   isClosed(sessionId: bigint): boolean {
-    return this.#ended.get(sessionId) === "closed";
+    return this.#ended.get(sessionId) === closed;
   }
 
   /** Finishes the validations that are ready. Called after each commit and each proof. */
@@ -103,7 +108,7 @@ export class SessionValidator {
 
   /** Called when a closeSession has been applied. */
   onSessionClosed(sessionId: bigint): void {
-    if (this.#server.localSessions !== null) this.#remember(sessionId, "closed");
+    if (this.#server.localSessions !== null) this.#remember(sessionId, closed);
     const waiting = this.#awaitingClose.get(sessionId);
     if (waiting === undefined) return;
     this.#awaitingClose.delete(sessionId);
@@ -124,9 +129,9 @@ export class SessionValidator {
     else waiting.push(validation);
   }
 
-  #remember(sessionId: bigint, cause: "closed" | "reported"): void {
+  #remember(sessionId: bigint, ticket: number): void {
     if (this.#proofs === null || this.isClosed(sessionId)) return;
-    this.#ended.set(sessionId, cause);
+    this.#ended.set(sessionId, ticket);
     if (this.#ended.size <= (this.#server.options.endedSessionsMax ?? endedSessionsMax)) return;
     // Evict in batches: each new iterator has to skip all entries deleted since the map last grew.
     let count = Math.ceil(this.#ended.size / 8);

@@ -141,7 +141,7 @@ export class LearnerRequests {
       this.#authinfo = authinfo;
       this.#authIds = (authinfo ?? []).map(({ scheme, id }) => ({ scheme: scheme ?? "", id: id ?? "" }));
     }
-    server.leaderWrites?.fromLearner(learner, request, this.#authIds);
+    server.leaderWrites?.fromLearner(learner, request, this.#authIds, learner.pings.provenTicket);
   }
 
   #onSync(server: ZooKeeperServer, learner: ConnectedLearner): void {

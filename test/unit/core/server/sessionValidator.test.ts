@@ -159,19 +159,23 @@ describe("writes of an ending session", () => {
     expect(leader.server.sessions.count).to.equal(0);
   });
 
-  it("cannot upgrade the leader's local session that was reported as expired", () => {
+  it("can upgrade a local session on a learner that has answered a PING since then", () => {
     const leader = new LeaderHarness(localSessions);
-    const client = leader.session();
-    expect(leader.revalidate(follower, client.sessionId)).to.deep.equal([false]);
-    const { err } = client.call(OpCode.create, createRequest("/e", CreateMode.EPHEMERAL));
-    expect([err, leader.server.timeouts.size]).to.deep.equal([ErrorCode.SESSIONEXPIRED, 0]);
+    leader.revalidate(otherFollower);
+    const upgrade = { sessionId: remoteId, cxid: -9, type: OpCode.createSession, body: timeout };
+    leader.server.leaderWrites?.fromLearner(follower, upgrade, [], 1);
+    expect(leader.server.sessions.count).to.equal(1);
   });
 
   it("are checked against a bounded number of ended sessions", () => {
     const leader = new LeaderHarness({ endedSessionsMax: 2 });
     const ids = [1n, 2n, 3n];
     for (const id of ids) leader.revalidate(follower, id);
-    expect(ids.map((id) => leader.server.sessionValidator?.hasEnded(id))).to.deep.equal([false, true, true]);
+    expect(ids.map((id) => leader.server.sessionValidator?.isLateUpgrade(id, 0))).to.deep.equal([
+      false,
+      true,
+      true,
+    ]);
   });
 });
 
