@@ -140,18 +140,18 @@ async function start(name: string, scenario: Scenario, all: Place[]): Promise<Se
   return { all, leader, followers: all.slice(0, voters - 1), holder };
 }
 
-/** Returns a description of the outcome, or throws if it is wrong. */
+/** Returns a description of the outcome, which begins with `WRONG` if the guarantee is broken. */
 function judge(client: LockClient, { outcome }: Scenario): string {
   const names = client.events.map(({ name }) => name);
   const takenMs = client.timeOf("taken");
   const suspendedMs = client.timeOf("suspended");
   if (outcome !== undefined) {
     const isRight = outcome === "undisturbed" ? suspendedMs === undefined : names.at(-1) === "resumed";
-    if (!isRight || takenMs !== undefined) throw new Error(`${client.name}: ${names.join(", ")}`);
+    if (!isRight || takenMs !== undefined) return `WRONG: ${client.name} saw ${names.join(" ")}`;
     return `${client.name} kept its lock`;
   }
   if (takenMs === undefined || names[names.indexOf("taken") - 1] !== "suspended")
-    throw new Error(`${client.name} had two holders: ${names.join(", ")}`);
+    return `WRONG: ${client.name} had two holders`;
   return `${client.name} ${Math.round(takenMs - (suspendedMs ?? 0))} ms ahead`;
 }
 
@@ -174,7 +174,9 @@ async function runScenario(name: string, scenario: Scenario): Promise<void> {
     if (scenario.outcome !== undefined) await pause(Number(values.timeout) + 3000);
     else
       await until("all locks are taken", () => clients.every((each) => each.timeOf("taken") !== undefined));
-    process.stdout.write(`ok ${name}: ${clients.map((client) => judge(client, scenario)).join(", ")}\n`);
+    const summary = clients.map((client) => judge(client, scenario)).join(", ");
+    if (summary.includes("WRONG")) throw new Error(summary);
+    process.stdout.write(`ok ${name}: ${summary}\n`);
   } finally {
     for (const client of clients) client.stop();
     for (const { server } of all) await server?.kill();
