@@ -1,7 +1,8 @@
 /**
- * The fault matrix: seven workloads against real ensembles under each fault, with Apache as the control.
+ * The fault matrix: nine workloads against real ensembles under each fault, with Apache as the control.
  *
- *   npm run compat:matrix -- [--servers zabra,apache,mixed] [--faults a,b] [--size 3|5] [--seconds 2] [--seed N]
+ *   npm run compat:matrix -- [--servers zabra,apache,mixed] [--faults a,b] [--size 3|5] [--seconds 2] [--seed
+ * N]
  *     [--jobs 1] [--planted [--bugs a,b]] [--slice] [--keep]
  */
 import { execFileSync, spawnSync } from "node:child_process";
@@ -41,7 +42,8 @@ function canRun(order: RowOrder): boolean {
 async function runRows(orders: readonly RowOrder[], folder: string, signal: AbortSignal): Promise<Row[]> {
   const library = join(folder, "preload.so");
   execFileSync("gcc", ["-shared", "-fPIC", "-O2", "-o", library, pathOf("machines/preload.c"), "-ldl"]);
-  // A row has no way out, so the launcher fetches Apache's jars here. It then ends for lack of a configuration.
+  // A row has no way out, so the launcher fetches Apache's jars here. It then ends for lack of a
+  // configuration.
   if (orders.some(({ servers }) => servers !== "zabra"))
     spawnSync(pathOf("../launch/apache"), [join(folder, "none.cfg")]);
   const rows: Row[] = [];

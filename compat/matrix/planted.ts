@@ -108,6 +108,26 @@ export const allPlanted: Readonly<Record<string, Planted>> = {
         isFor(request, Op.create, "/sessions/closed") ? endingWith(request, Mode.persistent) : undefined,
     }),
   },
+  swappedReply: {
+    turnsRed: ["replies"],
+    lie() {
+      let previous: Buffer | undefined;
+      return {
+        reply(request, body) {
+          if (!isFor(request, Op.create, "/replies/")) return undefined;
+          const swapped = previous;
+          previous = body;
+          return swapped;
+        },
+      };
+    },
+  },
+  lostLock: {
+    turnsRed: ["leases"],
+    lie: () => ({
+      request: (request) => (isFor(request, Op.create, "/leases/") ? sync(textAt(request.body)) : undefined),
+    }),
+  },
   changedProposal: {
     turnsRed: ["trees"],
     isRelayed: true,

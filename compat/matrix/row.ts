@@ -76,7 +76,9 @@ function treeOf({ sid, port }: Member): Promise<Tree> {
 function withExcuse(finding: Finding): Finding {
   if (planted !== undefined) return finding;
   const apaches = members.filter(({ kind }) => kind === "apache");
-  if (apaches.some(({ sid }) => sid === finding.staleAt)) return { ...finding, known: "stale" };
+  const { blame } = finding;
+  if (blame !== undefined && apaches.some(({ sid }) => sid === blame.sid))
+    return { ...finding, known: blame.label };
   const isDown = apaches.some(({ server }) => fault.stopsApache?.test(server?.log() ?? ""));
   const isOfOurs = members.some(
     ({ kind, sid }) => kind === "zabra" && finding.message.startsWith(`server ${sid} `),

@@ -8,6 +8,8 @@ export const workloadNames = [
   "watches",
   "transfers",
   "sessions",
+  "replies",
+  "leases",
 ] as const;
 export type WorkloadName = (typeof workloadNames)[number];
 
@@ -30,8 +32,11 @@ export interface RowOrder {
 export interface Finding {
   readonly column: Column;
   readonly message: string;
-  /** The member that has answered a sync and a read with old data, if that is the finding. */
-  readonly staleAt?: number;
+  /**
+   * The member that is at fault, and the table's label for the fault, if Apache ZooKeeper is known to have
+   * it.
+   */
+  readonly blame?: { readonly sid: number; readonly label: string };
   /** What the table shows if Apache is known for this. Such a finding does not fail the command. */
   readonly known?: string;
 }

@@ -1,15 +1,17 @@
 import type { Door } from "./session.ts";
 import type { Tree, Workload, World } from "../workloads/workload.ts";
 import { Counter } from "../workloads/counter.ts";
+import { Leases } from "../workloads/leases.ts";
 import { Lock } from "../workloads/lock.ts";
 import { Register } from "../workloads/register.ts";
+import { Replies } from "../workloads/replies.ts";
 import { Sequence } from "../workloads/sequence.ts";
 import { Sessions } from "../workloads/sessions.ts";
 import { Transfers } from "../workloads/transfers.ts";
 import { Watches } from "../workloads/watches.ts";
 import { orElse, patienceMs, until } from "../waiting.ts";
 
-/** All seven workloads at once. */
+/** All nine workloads at once. */
 export class Load implements World {
   readonly doors: readonly Door[];
   readonly random: () => number;
@@ -23,7 +25,9 @@ export class Load implements World {
     this.doors = doors;
     this.random = random;
     this.register = new Register(this);
-    const others = [Counter, Sequence, Lock, Watches, Transfers, Sessions].map((Kind) => new Kind(this));
+    const others = [Counter, Sequence, Lock, Watches, Transfers, Sessions, Replies, Leases].map(
+      (Kind) => new Kind(this),
+    );
     this.workloads = [this.register, ...others];
   }
 

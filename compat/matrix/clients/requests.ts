@@ -8,6 +8,7 @@ export const Op = {
   getData: 4,
   setData: 5,
   sync: 9,
+  ping: 11,
   getChildren2: 12,
   check: 13,
   multi: 14,

@@ -9,11 +9,13 @@ const silenceMsMax = 2000;
 /** No row lasts this long, so a session with this timeout never expires. */
 const longTimeoutMs = 3_600_000;
 const eventXid = -1;
+const pingXid = -2;
 const setWatchesXid = -8;
 const nodeDeleted = 2;
 const nodeChildrenChanged = 4;
+const sessionExpired = -112;
 /** Connection loss, timeout, session expired, session moved, throttled. */
-const uncertainCodes = [-4, -7, -112, -118, -127];
+const uncertainCodes = [-4, -7, sessionExpired, -118, -127];
 
 /** Where clients reach a member. */
 export interface Door {
@@ -51,6 +53,11 @@ export interface SessionOptions {
   readonly timeoutMs?: number;
   /** The session waits for a silent server, as a client with a long timeout does. */
   readonly isPatient?: boolean;
+  /**
+   * The session behaves like kazoo: it restarts its xids on each connection, pings after a third of its
+   * timeout, disconnects after two thirds without a reply, and reconnects immediately.
+   */
+  readonly emulatesLibrary?: boolean;
   /** Hears of each broken promise that needs no workload to see it. */
   readonly complain: (message: string) => void;
   readonly onWritten: () => void;
@@ -82,6 +89,13 @@ export class Session {
   #lastZxid = 0n;
   #xid = 0;
   #framesCount = 0;
+  /** When the last ping was sent. It is unanswered while this is later than `#heardMs`. */
+  #pingSentMs = 0;
+  /**
+   * When the last request that got a reply was sent. A library uses the arrival time of the reply, which
+   * would make a stall of this process look like a fault of the server.
+   */
+  #heardMs = 0;
 
   constructor(options: SessionOptions) {
     this.#options = options;
@@ -91,9 +105,28 @@ export class Session {
     return this.#link !== null;
   }
 
+  /** The member that responded to the last ConnectRequest. */
+  get sid(): number {
+    return this.#sid;
+  }
+
+  /** Whether the session is connected and has had a reply within its read timeout. */
+  get isResponsive(): boolean {
+    return this.#link !== null && performance.now() - this.#heardMs < (this.#timeoutMs * 2) / 3;
+  }
+
+  get #timeoutMs(): number {
+    return this.#options.timeoutMs ?? longTimeoutMs;
+  }
+
+  /** Resolves when a member serves the session or reports it as expired. */
+  async connect(): Promise<void> {
+    if (this.#link === null && !this.isOver) await (this.#connecting ??= this.#connect());
+  }
+
   /** Sends a request as soon as a member serves the session. Requests leave in the order of the calls. */
   async ask(request: Request): Promise<Reply> {
-    if (this.#link === null) await (this.#connecting ??= this.#connect());
+    if (this.#link === null) await this.connect();
     const link = this.#link;
     const asked = { xid: ++this.#xid, request, sentMs: performance.now() };
     if (link === null) return this.#replyTo(asked, Code.lost);
@@ -132,9 +165,11 @@ export class Session {
   }
 
   async #connect(): Promise<void> {
-    const { doors } = this.#options;
+    const { doors, emulatesLibrary = false } = this.#options;
+    let backsOff = this.#attempts > 0 && !emulatesLibrary;
     do {
-      if (this.#attempts > 0) await pause(30);
+      if (backsOff) await pause(30);
+      backsOff = true;
       if (!this.isOver) await this.#knock(doors[this.#attempts++ % doors.length]);
     } while (this.#link === null && !this.isOver);
     this.#connecting = null;
@@ -142,10 +177,13 @@ export class Session {
 
   async #knock({ sid, host, port }: Door): Promise<void> {
     const link = new RawClient(connect({ host, port, noDelay: true }));
-    const timeout = int(this.#options.timeoutMs ?? longTimeoutMs);
+    const { emulatesLibrary = false } = this.#options;
+    const [timeout, sentMs] = [int(this.#timeoutMs), performance.now()];
     const session = [long(this.#id), int(this.#password.length), this.#password];
     link.socket.write(frame(int(0), long(this.#lastZxid), timeout, ...session, Buffer.of(0)));
-    const answer = await orElse(link.nextFrame(), silenceMsMax, null);
+    const waitMs = emulatesLibrary ? Math.min(silenceMsMax, (this.#timeoutMs * 2) / 3) : silenceMsMax;
+    const answer = await orElse(link.nextFrame(), waitMs, null);
+    if (answer !== null) this.#sid = sid;
     if (answer === null || answer.readInt32BE(4) <= 0) {
       this.isOver = answer !== null && this.#id !== 0n;
       return link.close();
@@ -153,12 +191,31 @@ export class Session {
     this.#id = answer.readBigInt64BE(8);
     this.#password = Buffer.from(answer.subarray(20, 36));
     this.#link = link;
-    this.#sid = sid;
+    this.#heardMs = sentMs;
+    if (emulatesLibrary) {
+      this.#xid = 0;
+      this.#pingSentMs = 0;
+      if (this.#options.timeoutMs !== undefined) void this.#keepAlive(link);
+    }
     if (this.#watches.size > 0) {
       const lists = [this.#watchedPaths("data"), int(0), this.#watchedPaths("children")];
       link.send(setWatchesXid, Op.setWatches, long(this.#lastZxid), ...lists);
     }
     void this.#listen(link);
+  }
+
+  /** Pings until the connection ends or the read timeout passes, and then reconnects. */
+  async #keepAlive(link: RawClient): Promise<void> {
+    while (this.#link === link && this.isResponsive) {
+      const nowMs = performance.now();
+      if (this.#pingSentMs <= this.#heardMs && nowMs - this.#heardMs >= this.#timeoutMs / 3) {
+        this.#pingSentMs = nowMs;
+        link.send(pingXid, Op.ping);
+      }
+      await pause(this.#timeoutMs / 24);
+    }
+    if (this.#link === link) this.hangUp();
+    await this.connect();
   }
 
   #watchedPaths(kind: Watch["kind"]): Buffer {
@@ -170,9 +227,11 @@ export class Session {
     for (;;) {
       const reply = await link.next();
       if (this.#link !== link) return;
+      if (reply?.err === sessionExpired && this.#options.emulatesLibrary === true) this.isOver = true;
       if (reply === null || uncertainCodes.includes(reply.err)) return this.hangUp();
       this.#framesCount++;
       if (reply.xid === eventXid) this.#takeEvent(reply.body);
+      else if (reply.xid === pingXid) this.#heardMs = Math.max(this.#heardMs, this.#pingSentMs);
       else if (reply.xid !== setWatchesXid) this.#takeReply(reply);
     }
   }
@@ -198,6 +257,7 @@ export class Session {
       return this.hangUp();
     }
     this.#pending.shift();
+    this.#heardMs = Math.max(this.#heardMs, pending.sentMs);
     if (zxid > this.#lastZxid) this.#lastZxid = zxid;
     const { type, watch: wanted } = pending.request;
     const watch =

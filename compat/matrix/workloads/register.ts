@@ -37,7 +37,9 @@ export class Register extends Workload {
     const now = performance.now();
     const last = { value: znode.data, version: znode.stat.version, sentMs: now, answeredMs: now };
     this.history.push({ kind: "read", expected: -1, sid: 0, ...last });
-    checkLinearizable(this.history, (message, staleAt) => this.complain(message, staleAt));
+    checkLinearizable(this.history, (message, staleAt) =>
+      staleAt === undefined ? this.complain(message) : this.complainAbout(staleAt, "stale", message),
+    );
   }
 
   /** Resolves when a write that is sent from now on is acknowledged. */

@@ -22,7 +22,9 @@ export interface World {
 /** One step of a client, which is repeated until the workload stops. */
 export type Step = () => Promise<void>;
 
-/** Clients that do one kind of work below a znode of the workload's name, and the checker of their history. */
+/**
+ * Clients that do one kind of work below a znode of the workload's name, and the checker of their history.
+ */
 export abstract class Workload {
   abstract readonly name: WorkloadName;
   readonly findings: Finding[] = [];
@@ -77,8 +79,13 @@ export abstract class Workload {
     if ((await orElse(stopped, patienceMs, null)) === null) this.complain("a client does not come to an end");
   }
 
-  protected complain(message: string, staleAt?: number): void {
-    this.findings.push({ column: this.name, message, ...(staleAt === undefined ? {} : { staleAt }) });
+  protected complain(message: string): void {
+    this.findings.push({ column: this.name, message });
+  }
+
+  /** Reports a fault of member `sid` that Apache ZooKeeper is known to have. */
+  protected complainAbout(sid: number, label: string, message: string): void {
+    this.findings.push({ column: this.name, message, blame: { sid, label } });
   }
 
   /** Returns a session that must live until the workload stops. */
