@@ -210,6 +210,7 @@ export class OutstandingChanges {
   ephemeralsOf(sessionId: bigint): string[] {
     const owner = ownerOf(sessionId);
     const paths = this.#tree.copyOfEphemerals(sessionId);
+    if (!this.#owned.hasChangesOf(owner)) return paths.toArray();
     this.#owned.applyTo(paths, owner);
     return paths.toArray().filter((path) => this.isEphemeralOf(path, sessionId));
   }

@@ -78,6 +78,11 @@ export class PendingEphemerals {
     }
   }
 
+  /** Whether a znode of this owner may be created or deleted by a change in flight. */
+  hasChangesOf({ low }: Owner): boolean {
+    return this.#byOwner.has(low);
+  }
+
   /** Applies the changes in flight to a copy of the session's set of ephemerals. */
   applyTo(paths: JavaHashSet, { high, low }: Owner): void {
     for (const { path, isDeleted, owner } of this.#byOwner.get(low) ?? []) {
