@@ -8,6 +8,8 @@ interface Queued {
   readonly connection: ClientConnection;
   readonly held: HeldRequest;
   readonly queueTimeMs: number;
+  /** The identities of the connection when the request arrived. Auth packets bypass the queue. */
+  readonly authIds: ClientConnection["authIds"];
 }
 
 /** Lets a request into the pipeline. `throttled`: the reply is to be THROTTLEDOP. */
@@ -45,7 +47,8 @@ export class ThrottledRequests {
   }
 
   add(connection: ClientConnection, held: HeldRequest): void {
-    this.#queue.push({ connection, held, queueTimeMs: this.#state.clock.monotonicMs });
+    const { authIds } = connection;
+    this.#queue.push({ connection, held, queueTimeMs: this.#state.clock.monotonicMs, authIds });
     this.#state.outstanding.queued++;
     this.run();
   }
@@ -77,7 +80,7 @@ export class ThrottledRequests {
     const now = this.#state.clock.monotonicMs;
     this.#stalledUntilMs = Infinity;
     let done = 0;
-    for (const { connection, held, queueTimeMs } of this.#queue) {
+    for (const { connection, held, queueTimeMs, authIds } of this.#queue) {
       const request = { type: held.type, createTimeMs: held.receivedMs, queueTimeMs, connection };
       const decision = this.#throttle.decide(request, this.#state.outstanding.inProcess, now);
       if (decision === ThrottleDecision.STALL) {
@@ -90,7 +93,10 @@ export class ThrottledRequests {
       this.#state.outstanding.queued--;
       if (decision === ThrottleDecision.SUBMIT || decision === ThrottleDecision.SUBMIT_THROTTLED)
         this.#count(request, now);
+      const currentAuthIds = connection.authIds;
+      connection.authIds = authIds;
       this.#carryOut(decision, connection, held);
+      connection.authIds = currentAuthIds;
     }
     if (done > 0) this.#queue = this.#queue.slice(done);
   }

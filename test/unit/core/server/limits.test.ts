@@ -199,6 +199,17 @@ describe("ZooKeeperServer: limits", () => {
       }
     });
 
+    it("checks a waiting request with the identities that its connection had when it arrived", () => {
+      const harness = throttled({ maxRequests: 1 });
+      const client = harness.session();
+      client.send(OpCode.create, createOf("/busy"));
+      const acl = [{ perms: 31, id: { scheme: "auth", id: "" } }];
+      const xid = client.send(OpCode.create, { ...createOf("/own"), acl });
+      client.send(OpCode.auth, { type: 0, scheme: "digest", auth: Buffer.from("ann:secret") });
+      harness.settle();
+      expect(client.takeReply(xid).err).to.equal(ErrorCode.INVALIDACL);
+    });
+
     it("drops the waiting requests of a closed connection", () => {
       const harness = throttled();
       const [gone, other] = [harness.session(), harness.session()];
