@@ -174,6 +174,9 @@ export class ClientSession {
 
   /** Sends a request now, or on the next connection. */
   send(call: AnyCall): void {
+    // Callers retry after a connection loss, so a closed session must not keep reporting one.
+    if (this.#closing !== null && this.#end?.error instanceof ConnectionLossError)
+      return call.fail(new SessionExpiredError("", "the session was closed"));
     if (this.#end !== null) return call.fail(this.#end.error);
     if (this.#closing !== null) return call.fail(new SessionExpiredError("", "the session is being closed"));
     if (this.#connection !== null) return this.#connection.send(call);

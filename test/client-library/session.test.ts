@@ -127,6 +127,7 @@ describe("a session of the client library", () => {
     await lonely.close();
     expect(await write).to.be.instanceOf(ConnectionLossError);
     expect((await lonely.closed).reason).to.equal("closed");
+    expect(await rejection(lonely.delete("/a"))).to.be.instanceOf(SessionExpiredError);
   });
 
   it("moves to another server when its own stops", async () => {
