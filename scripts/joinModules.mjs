@@ -161,9 +161,9 @@ export async function joinModules({
   return { files: output, modules: modules.map((path) => relative(root, path)) };
 }
 
-/** Joins a program into the one file `outfile`. `output` has options of Rolldown's, such as the format. */
-export async function joinInOne(entry, outfile, output) {
-  const bundle = await rolldown({ ...inputOptions, input: entry, transform: { target: "node20" } });
+/** Joins a program into the one file `outfile`. `output` and `input` have options of Rolldown's. */
+export async function joinInOne(entry, outfile, output, input = {}) {
+  const bundle = await rolldown({ ...inputOptions, ...input, input: entry, transform: { target: "node20" } });
   await bundle.write({ strict: true, comments: false, codeSplitting: false, ...output, file: outfile });
   await bundle.close();
 }

@@ -1,14 +1,17 @@
-// Runs a program of the tests as one file: node scripts/runBundled.mjs <file.ts> [words of its own]. tsx gives each function
+// Runs a program of the simulator as one file: node scripts/runBundled.mjs <file.ts> [words of its own]. tsx gives each function
 // its name when it is made, which takes nearly half of the time where functions are made all the time.
 import { rmSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
 import { fileURLToPath, pathToFileURL } from "node:url";
-import { joinInOne } from "./joinModules.mjs";
+import { bundleSimulator } from "./simulatorBundle.mjs";
 
 const root = join(dirname(fileURLToPath(import.meta.url)), "..");
 const [entry] = process.argv.splice(2, 1);
 const outfile = join(root, "node_modules", ".cache", "zabra", `${basename(entry, ".ts")}-${process.pid}.mjs`);
-await joinInOne(join(root, entry), outfile, { sourcemap: "inline" });
+await bundleSimulator(join(root, entry), outfile, {
+  input: { external: (id) => /^[@a-z][^:]*$/.test(id) },
+  output: { sourcemap: "inline" },
+});
 process.on("exit", () => process.env.KEEP || rmSync(outfile, { force: true }));
 process.setSourceMapsEnabled(true);
 await import(pathToFileURL(outfile).href);

@@ -10,7 +10,13 @@ const clientsAtFirst = 4;
 
 async function firstFailure(): Promise<Shrunk> {
   for (let seed = 1; seed <= 10; seed++) {
-    const options: RunOptions = { seed, seconds: secondsAtFirst, clients: clientsAtFirst, mutant };
+    const options: RunOptions = {
+      seed,
+      servers: 3,
+      seconds: secondsAtFirst,
+      clients: clientsAtFirst,
+      mutant,
+    };
     const result = await new EnsembleRun(options).run();
     if (result.violations.length > 0) return { options, result };
   }

@@ -165,7 +165,7 @@ export class SimulatedDisk implements FileSystem {
   #folders = new Map<string, Folder>();
 
   /** What could be found after a loss of power now. Unsynced work is kept, dropped or torn by `random`. */
-  crash(random: SeededRandom): SimulatedDisk {
+  crash(random: SeededRandom, keepsPower = false): SimulatedDisk {
     const after = new SimulatedDisk();
     const copies = new Map<Inode, Inode>();
     const survive = (inode: Inode): Inode => {
@@ -174,7 +174,7 @@ export class SimulatedDisk implements FileSystem {
       return copy;
     };
     // One time in four the machine lives and only the process dies: then nothing at all is lost.
-    const processOnly = random.chance(0.25);
+    const processOnly = random.chance(0.25) || keepsPower;
     for (const [path, folder] of this.#folders) {
       const entries = new Map<string, Inode>();
       if (processOnly) {
@@ -208,6 +208,26 @@ export class SimulatedDisk implements FileSystem {
     if (inode === undefined) throw diskError("ENOENT", path);
     inode.change({ kind: "write", position, bytes: Uint8Array.of(inode.content[position] ^ mask) });
     inode.sync();
+  }
+
+  /** These bytes of a file are other ones now, and the file is safe. */
+  overwrite(path: string, position: number, bytes: Uint8Array): void {
+    const [folder, name] = this.#locate(path);
+    const inode = folder.entries.get(name);
+    if (inode === undefined) throw diskError("ENOENT", path);
+    inode.change({ kind: "write", position, bytes });
+    inode.sync();
+  }
+
+  /** Creates an empty file and its directory, at once and durably. */
+  touch(path: string): void {
+    const directory = path.slice(0, path.lastIndexOf("/"));
+    if (!this.#folders.has(directory))
+      this.#folders.set(directory, { entries: new Map(), synced: new Map(), changes: [] });
+    const [folder, name] = this.#locate(path);
+    const inode = new Inode();
+    folder.entries.set(name, inode);
+    folder.synced.set(name, inode);
   }
 
   /** The file is gone at once and for good, if it was there. */

@@ -68,6 +68,4 @@ export interface LeaderLink {
   ): void;
   /** Asks whether the session is alive. The answer goes to `Revalidations.onResponse`. */
   revalidate(sessionId: bigint, timeoutMs: number): void;
-  /** Unused. */
-  readonly lastProposedZxid?: bigint | null | undefined;
 }

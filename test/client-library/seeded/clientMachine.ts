@@ -3,7 +3,7 @@ import type { ClientWorld, Link, LinkEvents, ServerAddress } from "../../../src/
 import { connectWith } from "../../../src/client/connectWith.ts";
 import type { ZooKeeper } from "../../../src/client/zooKeeper.ts";
 import { nodeHashFunctions } from "../../../src/node/nodeHashFunctions.ts";
-import { ClientWire } from "../../simulation/ensemble/clientWire.ts";
+import { ClientWire } from "../../simulation/ensemble/clients/clientWire.ts";
 import type { SeededRandom } from "../../simulation/random.ts";
 import type { VirtualEnsemble } from "./virtualEnsemble.ts";
 

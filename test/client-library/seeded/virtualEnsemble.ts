@@ -1,7 +1,8 @@
 import { QuorumConfig } from "../../../src/core/quorum/quorumConfig.ts";
 import type { ClientConnection } from "../../../src/core/server/clients/clientConnection.ts";
-import { BoundsCheck, boundsOf } from "../../simulation/ensemble/bounds.ts";
-import type { ProcessHost } from "../../simulation/ensemble/processHost.ts";
+import { BoundsCheck } from "../../simulation/ensemble/oracles/bounds.ts";
+import { usualSettings } from "../../simulation/ensemble/settings.ts";
+import { ignoringObserver, type ProcessHost } from "../../simulation/ensemble/processHost.ts";
 import { SimulatedNetwork } from "../../simulation/ensemble/simulatedNetwork.ts";
 import { SimulatedProcess } from "../../simulation/ensemble/simulatedProcess.ts";
 import { StoredConfigs } from "../../simulation/ensemble/storedConfigs.ts";
@@ -23,6 +24,11 @@ export class VirtualEnsemble implements ProcessHost {
   readonly network: SimulatedNetwork;
   readonly violations: string[] = [];
   readonly boundsCheck = new BoundsCheck((text) => this.violated(text));
+  // The simulator's own runs check the rest.
+  readonly observer = {
+    ...ignoringObserver,
+    onDigestMismatch: (sid: bigint, message: string) => this.violated(`server ${sid}: ${message}`),
+  };
   readonly clientEnds = new WeakMap<ClientConnection, ClientEnd>();
   readonly #random: SeededRandom;
   readonly #processes = new Map<bigint, SimulatedProcess>();
@@ -50,7 +56,9 @@ export class VirtualEnsemble implements ProcessHost {
     const process = this.#processes.get(sid);
     if (process === undefined) return;
     this.#processes.delete(sid);
+    const connections = [...(process.core?.connections ?? [])];
     process.kill(true);
+    for (const connection of connections) this.clientClosed(connection);
     const disk = process.disk.crash(this.#random);
     this.time.after(ms, () => this.#start(sid, disk));
   }
@@ -69,11 +77,8 @@ export class VirtualEnsemble implements ProcessHost {
     const options = {
       sid,
       configs: new StoredConfigs(this.#config),
-      tickTimeMs: 500,
+      settings: usualSettings(sids.length),
       clockRate: 1,
-      hasObserverMasters: false,
-      hasLinearizableReads: false,
-      bounds: boundsOf(0, sids.length),
       mutant: null,
     };
     const process = new SimulatedProcess(options, disk, this, this.#random);
@@ -101,9 +106,5 @@ export class VirtualEnsemble implements ProcessHost {
     this.violated(`server ${sid} has ended: ${String(error)}`);
   }
 
-  // The simulator's own runs check the servers.
-  applied(): void {}
-  leads(): void {}
-  ends(): void {}
   trace(): void {}
 }

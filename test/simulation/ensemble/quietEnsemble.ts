@@ -2,16 +2,18 @@ import { expect } from "chai";
 import { QuorumConfig } from "../../../src/core/quorum/quorumConfig.ts";
 import { SeededRandom } from "../random.ts";
 import { SimulatedDisk } from "../simulatedDisk.ts";
-import { BoundsCheck, boundsOf } from "./bounds.ts";
-import type { ProcessHost } from "./processHost.ts";
+import { BoundsCheck } from "./oracles/bounds.ts";
+import { usualSettings } from "./settings.ts";
+import { ignoringObserver, type ProcessHost } from "./processHost.ts";
 import { SimulatedNetwork } from "./simulatedNetwork.ts";
 import { SimulatedProcess } from "./simulatedProcess.ts";
 import { StoredConfigs } from "./storedConfigs.ts";
 import { VirtualTime } from "./virtualTime.ts";
 
-/** Tick of a quiet ensemble, in ms. */
-export const tickTimeMs = 500;
 const sids = [1n, 2n, 3n];
+const settings = usualSettings(sids.length);
+/** Tick of a quiet ensemble, in ms. */
+export const { tickTimeMs } = settings.server;
 
 /** Three servers on virtual time, without clients and without faults of their own. */
 export class QuietEnsemble {
@@ -34,17 +36,7 @@ export class QuietEnsemble {
   start(sid: bigint, disk: SimulatedDisk): void {
     const configs = this.#configs.get(sid);
     if (configs === undefined) throw new Error(`there is no server ${sid}`);
-    const bounds = boundsOf(1, sids.length);
-    const options = {
-      sid,
-      configs,
-      tickTimeMs,
-      clockRate: 1,
-      hasObserverMasters: false,
-      hasLinearizableReads: false,
-      bounds,
-      mutant: null,
-    };
+    const options = { sid, configs, settings, clockRate: 1, mutant: null };
     disk.onOperation = () => this.time.sleep(1);
     const random = new SeededRandom(this.#random.below(2 ** 32));
     const process = new SimulatedProcess(options, disk, this.#host(), random);
@@ -67,9 +59,10 @@ export class QuietEnsemble {
       boundsCheck: new BoundsCheck(fail),
       network: this.network,
       process: (sid) => this.processes.get(sid) ?? null,
-      applied: () => undefined,
-      leads: () => undefined,
-      ends: () => undefined,
+      observer: {
+        ...ignoringObserver,
+        onDigestMismatch: (sid, message) => fail(`server ${sid}: ${message}`),
+      },
       trace: () => undefined,
       violated: fail,
       ended: (sid, error) => fail(`server ${sid} has ended: ${String(error)}`),

@@ -1,9 +1,10 @@
+import { QuorumConfig } from "../../../src/core/quorum/quorumConfig.ts";
 import type { Tree } from "../../../src/core/tree/tree.ts";
 import { dumpTree } from "../../support/treeDump.ts";
 import type { SeededRandom } from "../random.ts";
 import type { SimulatedDisk } from "../simulatedDisk.ts";
 import type { ProcessHost, ProcessOptions } from "./processHost.ts";
-import { wrongCounts } from "./quotaCheck.ts";
+import { wrongCounts } from "./oracles/quotaCheck.ts";
 import { SimulatedProcess } from "./simulatedProcess.ts";
 
 /** A version of the server, with the code that can look into its trees. */
@@ -15,6 +16,7 @@ export interface Release {
     host: ProcessHost,
     random: SeededRandom,
   ): SimulatedProcess;
+  parseConfig(text: string): QuorumConfig;
   dumpTree(tree: Tree): Record<string, string>;
   wrongCounts(tree: Tree): string[];
 }
@@ -22,6 +24,7 @@ export interface Release {
 export const thisCode: Release = {
   name: "this code",
   newProcess: (...words) => new SimulatedProcess(...words),
+  parseConfig: (text) => QuorumConfig.fromText(text),
   dumpTree,
   wrongCounts,
 };

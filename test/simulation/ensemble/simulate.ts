@@ -1,8 +1,9 @@
 // A whole ensemble on a virtual clock, network and disk, from a seed: npm run simulate -- --seed N
-//   [--servers 3] [--seconds N]    simulated time under faults; by default the seed decides
+//   [--servers N] [--seconds N]    size of the ensemble, and simulated time under faults; by default the seed decides
 //   [--mixed]                      the last release and this code together, with upgrades and downgrades
 //   [--count N | --minutes M]      so many seeds from N on
 //   [--lying-disks]                disks that acknowledge what is not durable: this must fail
+//   [--keep-going]                 lists every seed that fails, without shrinking it
 //   [--trace]                      the story of each run
 // A run that fails is made as small as it can be, and its story is printed. One mutant is found in each run, so that a
 // simulator that finds nothing is not taken for servers without faults. Ends with "N passed, N failed".
@@ -19,12 +20,13 @@ const canary = "a leader commits without a majority";
 const { values } = parseArgs({
   options: {
     seed: { type: "string", default: String(Date.now() % 1_000_000) },
-    servers: { type: "string", default: "3" },
+    servers: { type: "string" },
     seconds: { type: "string" },
     count: { type: "string" },
     minutes: { type: "string" },
     "lying-disks": { type: "boolean", default: false },
     mixed: { type: "boolean", default: false },
+    "keep-going": { type: "boolean", default: false },
     trace: { type: "boolean", default: false },
   },
 });
@@ -40,12 +42,13 @@ const takeMemoriesBack = reuseMemories();
 const totals = new RunTotals();
 let passed = 0;
 let failed = 0;
-for (let i = 0; i < countMax && Date.now() < endMs && failed === 0; i++) {
+for (let i = 0; i < countMax && Date.now() < endMs && (failed === 0 || values["keep-going"]); i++) {
   const seed = first + i;
+  const swarm = new Swarm(seed);
   const options = {
     seed,
-    servers: Number(values.servers),
-    seconds: Number(values.seconds ?? new Swarm(seed).seconds),
+    servers: Number(values.servers ?? swarm.serverCount),
+    seconds: Number(values.seconds ?? swarm.seconds),
     lastRelease,
     lyingDisks: values["lying-disks"],
   };
@@ -55,10 +58,9 @@ for (let i = 0; i < countMax && Date.now() < endMs && failed === 0; i++) {
   if (result.violations.length === 0) passed++;
   else failed++;
   if (values.trace) process.stdout.write(`${result.trace.join("\n")}\n`);
-  if (result.violations.length > 0)
-    process.stdout.write(
-      `${storyOf(await shrink(options, result))}\nseed ${seed} fails: ${result.violations[0]}\n`,
-    );
+  if (result.violations.length === 0) continue;
+  if (!values["keep-going"]) process.stdout.write(`${storyOf(await shrink(options, result))}\n`);
+  process.stdout.write(`seed ${seed} fails: ${result.violations[0]}\n`);
 }
 const summary = totals.summary(first);
 if (await isCanaryFound()) passed++;
@@ -72,8 +74,8 @@ async function isCanaryFound(): Promise<boolean> {
   const mutant = mutants[canary];
   for (let seed = 1; seed <= 20; seed++)
     if (
-      (await new EnsembleRun({ seed, seconds: 20, mutant, kinds: mutant.kinds ?? [] }).run()).violations
-        .length > 0
+      (await new EnsembleRun({ seed, servers: 3, seconds: 20, mutant, kinds: mutant.kinds ?? [] }).run())
+        .violations.length > 0
     )
       return true;
   return false;

@@ -1,27 +1,33 @@
-// Servers with one fault each, in the simulator: npm run simulate:mutants [-- --seeds 200] [--only word]
+// Servers with one fault each, in the simulator: npm run simulate:mutants [-- --seeds 2000] [--seed 1] [--only text]
 // Each must be caught within so many seeds. Those that are not are listed. Ends with "N passed, N failed".
+import { resolve } from "node:path";
 import { parseArgs } from "node:util";
-import { deaths, EnsembleRun } from "./ensembleRun.ts";
+import * as unpatched from "./ensembleRun.ts";
+import { importBundled } from "./importBundled.ts";
 import type { Mutant } from "./mutants/mutant.ts";
 import { mutants } from "./mutants/mutants.ts";
 import { reuseMemories } from "./reusedMemory.ts";
 
 const { values } = parseArgs({
   options: {
-    seeds: { type: "string", default: "200" },
+    seeds: { type: "string", default: "2000" },
+    seed: { type: "string", default: "1" },
     only: { type: "string", default: "" },
   },
 });
+const firstSeed = Number(values.seed);
 const seedsMax = Number(values.seeds);
 const takeMemoriesBack = reuseMemories();
 
 /** Returns the first seed that shows the fault, and how; null if none does. */
 async function find(mutant: Mutant): Promise<string | null> {
-  for (let seed = 1; seed <= seedsMax; seed++) {
+  const { patches } = mutant;
+  const entry = resolve("test", "simulation", "ensemble", "ensembleRun.ts");
+  const { EnsembleRun } =
+    patches === undefined ? unpatched : await importBundled<typeof unpatched>(entry, patches);
+  for (let seed = firstSeed; seed < firstSeed + seedsMax; seed++) {
     takeMemoriesBack();
-    // Every other seed keeps to sudden death, which most of them need.
-    const kinds = mutant.kinds ?? (seed % 2 === 0 ? deaths : []);
-    const run = new EnsembleRun({ seed, seconds: 20, mutant, kinds });
+    const run = new EnsembleRun({ seed, mutant, kinds: mutant.kinds ?? [] });
     try {
       const { violations } = await run.run();
       if (violations.length > 0) return `seed ${seed}: ${violations[0]}`;

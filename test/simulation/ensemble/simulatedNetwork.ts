@@ -26,6 +26,7 @@ export class SimulatedNetwork {
   readonly time: VirtualTime;
   readonly #random: SeededRandom;
   readonly #cut = new Set<string>();
+  readonly #extraMs = new Map<string, number>();
   /** Number of the last message on each link. */
   readonly #newest = new Map<string, number>();
   /** Messages on each link that have not arrived. */
@@ -56,7 +57,22 @@ export class SimulatedNetwork {
     this.#cut.add(`${from}>${to}`);
   }
 
+  heal(from: bigint, to: bigint): void {
+    this.#cut.delete(`${from}>${to}`);
+  }
+
+  /** Everything on this link takes `ms` longer; 0 ends that. */
+  delay(from: bigint, to: bigint, ms: number): void {
+    if (ms > 0) this.#extraMs.set(`${from}>${to}`, ms);
+    else this.#extraMs.delete(`${from}>${to}`);
+  }
+
+  delayMsOf(from: bigint, to: bigint): number {
+    return this.delayMs + (this.#extraMs.size === 0 ? 0 : (this.#extraMs.get(`${from}>${to}`) ?? 0));
+  }
+
   healAll(): void {
+    this.#extraMs.clear();
     this.#cut.clear();
     this.slowMs = 0;
     this.lossRate = 0;
@@ -143,8 +159,6 @@ export class StreamEnd {
   isHeld = false;
   /** Sent and not arrived, bytes. */
   unsentBytes = 0;
-  /** Sessions that each answer to a ping must name that has not arrived. */
-  readonly told: ReadonlySet<bigint>[] = [];
   /** Called once everything that was sent has arrived. */
   whenDrained: (() => void) | null = null;
   readonly #network: SimulatedNetwork;
@@ -201,7 +215,7 @@ export class StreamEnd {
 
   arrive(from: StreamEnd, run: () => void): void {
     const { time } = this.#network;
-    const atMs = Math.max(this.#lastMs, time.nowMs + this.#network.delayMs);
+    const atMs = Math.max(this.#lastMs, time.nowMs + this.#network.delayMsOf(from.owner.sid, this.owner.sid));
     this.#lastMs = atMs;
     const losses = this.#losses;
     time.after(atMs - time.nowMs, () => {

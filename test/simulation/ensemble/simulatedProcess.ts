@@ -4,8 +4,7 @@ import { isOutdone, PacketSplitter } from "../../../protocol/quorumPackets.ts";
 import { JuteReader } from "../../../protocol/jute/reader.ts";
 import { JuteWriter } from "../../../protocol/jute/writer.ts";
 import { OpCode } from "../../../protocol/opcodes.ts";
-import { PacketType, QuorumPacket } from "../../../protocol/records/quorum.ts";
-import { TxnHeader } from "../../../protocol/records/txn.ts";
+import { PacketType, QuorumPacket, TouchTable } from "../../../protocol/records/quorum.ts";
 import { keepCommitted, PeerData } from "../../../src/core/peer/peerData.ts";
 import { PeerDisk, type LearnerStream, type SnapshotStream } from "../../../src/core/peer/peerDisk.ts";
 import type {
@@ -30,22 +29,31 @@ import { DataTree } from "../../../src/core/tree/dataTree.ts";
 import type { Learner, LearnerPort } from "../../../src/core/zab/learner/learner.ts";
 import type { ConnectedLearner } from "../../../src/core/zab/leader/connectedLearner.ts";
 import { CommittedLog, commitLogCountMin } from "../../../src/core/storage/committedLog.ts";
-import { gzipDeflater, gzipInflater } from "../../../src/shell/disk/gzip.ts";
+import type { MemoryState } from "../../../src/core/server/clients/memoryRoom.ts";
+import { ServerMetrics } from "../../../src/core/stats/serverMetrics.ts";
+import { SnapshotGivenUp } from "../../../src/core/storage/snapshotError.ts";
 import { SnapshotPieces } from "../../../src/shell/quorum/snapshotPieces.ts";
 import { serverOptionsOf } from "../../support/coreHarness.ts";
 import { pooledCopy } from "../pooledCopy.ts";
 import type { SeededRandom } from "../random.ts";
-import { notificationsMax } from "./bounds.ts";
-import { dataFolder as folder } from "./flippedBits.ts";
-import { KnownSessions } from "./knownSessions.ts";
-import type { OtherProcess, ProcessHost, ProcessOptions } from "./processHost.ts";
+import { notificationsMax } from "./oracles/bounds.ts";
+import type { WriteRequest } from "./oracles/writeRules.ts";
+import { juteLengthMax } from "./settings.ts";
+import { deflater, inflater } from "./syncGzip.ts";
+import { KnownSessions } from "./oracles/knownSessions.ts";
+import type { OtherProcess, ProcessHost, ProcessOptions, RareState } from "./processHost.ts";
 import type { SimulatedDisk } from "../simulatedDisk.ts";
 import { withChanged, type MutantTools } from "./mutants/mutant.ts";
 import type { Endpoint, SimulatedNetwork, StreamEnd } from "./simulatedNetwork.ts";
 import type { Scheduled } from "./virtualTime.ts";
 
-const juteLengthMax = 1 << 21;
-const rules = { digestEnabled: true, extendedTypesEnabled: true, emulate353TTLNodes: false };
+const syncPacketTypes: ReadonlySet<number> = new Set([
+  PacketType.LEADERINFO,
+  PacketType.DIFF,
+  PacketType.TRUNC,
+  PacketType.SNAP,
+  PacketType.NEWLEADER,
+]);
 
 /** One life of a server: from its start to its kill; the disk outlives it. */
 export class SimulatedProcess
@@ -80,8 +88,12 @@ export class SimulatedProcess
   #isInInput = false;
   #learner: Learner | null = null;
   #waitingBytes = 0;
-  /** Null while it serves nobody. */
+  /** Null unless it leads. */
   #known: KnownSessions | null = null;
+  /** The request that the leader is making a transaction of. */
+  #submitted: WriteRequest | null = null;
+  #memory: MemoryState | null = null;
+  readonly #metrics = new ServerMetrics(() => 0.5);
 
   constructor(options: ProcessOptions, disk: SimulatedDisk, host: ProcessHost, random: SeededRandom) {
     this.sid = options.sid;
@@ -93,10 +105,6 @@ export class SimulatedProcess
 
   get #time(): SimulatedNetwork["time"] {
     return this.#host.network.time;
-  }
-
-  get hasLinearizableReads(): boolean {
-    return this.#options.hasLinearizableReads;
   }
 
   get data(): PeerData | null {
@@ -119,7 +127,10 @@ export class SimulatedProcess
   }
 
   async #load(): Promise<void> {
-    const tree = new DataTree(rules, 7);
+    const { sid, configs, settings, mutant } = this.#options;
+    const { digestEnabled, extendedTypesEnabled, emulate353TTLNodes } = settings.server.prep;
+    const folder = settings.storage.folders.snapshots;
+    const tree = new DataTree({ digestEnabled, extendedTypesEnabled, emulate353TTLNodes }, 7);
     const timeouts = new Map<bigint, number>();
     // What a start complains of before it refuses to be one does no harm.
     let held: string[] | null = [];
@@ -127,36 +138,27 @@ export class SimulatedProcess
       if (held === null) this.#report(message);
       else held.push(message);
     };
-    const loader = new TreeLoader(tree, timeouts, true, juteLengthMax, report);
+    const loader = new TreeLoader(tree, timeouts, digestEnabled, juteLengthMax, report);
     const committedLog = new CommittedLog();
     const add = committedLog.add.bind(committedLog);
     committedLog.add = (proposal) => {
-      if (this.isAlive) this.#host.applied(this.sid, proposal);
+      const isCommitted = this.core !== null && this.core.role.kind !== "readOnly";
+      if (this.isAlive) this.#host.observer.onApplied(sid, proposal, isCommitted);
       add(proposal);
       this.#see("committed transactions in memory", committedLog.size, commitLogCountMin);
     };
     loader.onTxn = keepCommitted(committedLog);
     await this.disk.makeDirectory("/data");
-    const fileSystem = this.#options.mutant?.disk?.(this.disk) ?? this.disk;
+    await this.disk.makeDirectory("/logs");
+    const fileSystem = mutant?.disk?.(this.disk) ?? this.disk;
     const storage = new Storage(
-      {
-        folders: { snapshots: folder, logs: folder },
-        juteLengthMax,
-        trustEmptySnapshot: false,
-        datadirAutocreate: true,
-        preAllocBytes: 4096,
-        forceSync: true,
-        txnLogSizeLimitBytes: 0,
-        snapCount: 60,
-        snapSizeLimitBytes: 0,
-        snapshot: { compression: "none", withDigest: true, withLastZxid: true },
-      },
+      settings.storage,
       {
         fileSystem,
         random: () => this.#random.next(),
-        nextSlice: () => this.#time.sleep(1).then(() => 400),
-        deflater: gzipDeflater,
-        inflater: gzipInflater,
+        nextSlice: () => this.#time.sleep(1).then(() => settings.snapshotSliceNodes),
+        deflater,
+        inflater,
       },
       {
         onSynced: (zxid) => this.input(() => this.peer?.logged(zxid)),
@@ -175,18 +177,19 @@ export class SimulatedProcess
     const { lastZxid, snapshotZxid } = isDamaged ? { lastZxid: -1n, snapshotZxid: -1n } : recovered;
     if (!isDamaged) for (const message of held) this.#report(message);
     held = null;
-    if (snapshotZxid === null) await storage.takeSnapshot(tree.snapshot(lastZxid, timeouts));
+    if (snapshotZxid === null && lastZxid >= 0n)
+      await storage.takeSnapshot(tree.snapshot(lastZxid, timeouts));
     const epochs = await (isDamaged
       ? admitDamage(fileSystem, folder, recovered)
       : loadEpochs(fileSystem, folder, lastZxid));
     const data = new PeerData(tree, timeouts, committedLog, loader, epochs, lastZxid);
     data.repairsMs = await readRepairs(fileSystem, folder);
     if (isDamaged) data.lose(recovered);
+    else data.hasOverride = recovered.hadInitializeFile;
     if (!this.isAlive) return;
     this.#data = data;
-    const { sid, configs, tickTimeMs, hasObserverMasters, bounds } = this.#options;
     const disk = new PeerDisk(
-      { folder, juteLengthMax, snapshotSizeFactor: 0.33 },
+      { folder, juteLengthMax, snapshotSizeFactor: settings.snapshotSizeFactor },
       data,
       storage,
       fileSystem,
@@ -197,33 +200,24 @@ export class SimulatedProcess
         nextSlice: () => this.#time.sleep(1),
       },
     );
-    const { mutant } = this.#options;
     const config = mutant?.config?.(configs.committed) ?? configs.committed;
     this.#setClock();
     this.peer = new QuorumPeer(
       {
+        ...settings.peer,
         sid,
         isParticipant: config.servers.get(sid)?.isParticipant ?? true,
         config,
         lastSeenConfig: mutant?.lastSeen === undefined ? configs.lastSeen : mutant.lastSeen(configs.lastSeen),
-        reconfigEnabled: true,
-        votersMin: 2,
-        tickTimeMs,
-        initLimit: 10,
-        syncLimit: 5,
-        election: { notificationIntervalMsMax: 3000 },
-        forceSnapshot: false,
-        outboundBytesMax: bounds.learnerBytesMax,
-        juteLengthMax,
-        observerDelayMs: 200,
-        hasObserverMasters,
+        askOracle: settings.oracleSid === null ? null : () => settings.oracleSid === sid,
+        metrics: this.#metrics,
       },
       data,
       this.#ports(data, disk),
       this.#clock,
       () => this.#random.next(),
     );
-    this.#options.mutant?.peer?.(this.peer, this.#mutantTools(data));
+    mutant?.peer?.(this.peer, this.#mutantTools(data));
     this.#host.trace(sid, `starts at ${lastZxid.toString(16)}, epochs ${epochs.accepted} ${epochs.current}`);
     this.input(() => this.peer?.begin());
   }
@@ -240,6 +234,11 @@ export class SimulatedProcess
     const report = (_level: string, message: string): void => {
       this.#host.trace(this.sid, message);
       this.#report(message);
+    };
+    const repair = disk.repair.bind(disk);
+    disk.repair = (...parameters) => {
+      this.#enter("repairing");
+      repair(...parameters);
     };
     const ports: PeerPorts = {
       disk,
@@ -265,7 +264,22 @@ export class SimulatedProcess
     }
   }
 
-  /** Ends it where it stands. `isMachine`: what it has sent is lost with it, as far as it has not arrived. */
+  /** Finishes the writes in flight and closes its files, as after SIGTERM. `kill` must follow. */
+  async stop(): Promise<void> {
+    this.input(() => this.core?.stop());
+    await this.#time.sleep(20);
+    this.input(() => this.peer?.stop());
+    if (this.isAlive && this.peer !== null)
+      await this.#storage?.close().catch((error: unknown) => this.#fatal(error));
+  }
+
+  /** Tells the server, in this and every later role, how much memory it has left. */
+  setMemory(state: MemoryState): void {
+    this.#memory = state;
+    this.input(() => this.core?.memoryIs(state));
+  }
+
+  /** Ends it at once. `isMachine`: its machine fails, so what it has sent is lost, and its clients are not told. */
   kill(isMachine: boolean): void {
     this.isAlive = false;
     this.#timer?.cancel();
@@ -274,7 +288,8 @@ export class SimulatedProcess
       if (isMachine) end.vanish();
       end.close();
     }
-    for (const connection of this.core?.connections ?? []) this.#host.clientClosed(connection);
+    if (!isMachine)
+      for (const connection of this.core?.connections ?? []) this.#host.clientClosed(connection);
     this.core = null;
     this.#host.trace(this.sid, "is killed");
   }
@@ -284,17 +299,26 @@ export class SimulatedProcess
   }
 
   #report(message: string): void {
-    if (this.isAlive && /digest/.test(message)) this.#host.violated(`server ${this.sid}: ${message}`);
+    if (this.isAlive && /digest/.test(message)) this.#host.observer.onDigestMismatch(this.sid, message);
+  }
+
+  #enter(state: RareState): void {
+    if (this.isAlive) this.#host.observer.onRareState(this.sid, state);
   }
 
   async #snapshot(): Promise<void> {
     const source = this.core?.snapshotSource();
     if (source === undefined) return;
+    this.#enter("snapshotting");
+    const { snapRetainCount } = this.#options.settings;
     try {
       await this.#storage?.takeSnapshot(source);
     } catch (error) {
-      this.#fatal(error);
+      if (!(error instanceof Error && error.cause instanceof SnapshotGivenUp)) return this.#fatal(error);
     }
+    // As in the server, a purge that fails is tried again later.
+    if (snapRetainCount > 0 && this.isAlive)
+      await this.#storage?.purge(snapRetainCount).catch(() => undefined);
   }
 
   // ---- inputs -----------------------------------------------------------------------------------------------
@@ -313,8 +337,11 @@ export class SimulatedProcess
     try {
       run();
     } catch (error) {
-      // A bug, which must not pass for a fault of the disk where the disk's work has called.
-      return this.#host.violated(`server ${this.sid}: ${String(error)}`);
+      // A new error, so that a bug does not pass for a fault of the disk whose callback has run into it.
+      return this.#host.ended(
+        this.sid,
+        new Error(String(error).replaceAll("simulated", "injected"), { cause: error }),
+      );
     } finally {
       this.#isInInput = false;
     }
@@ -331,7 +358,7 @@ export class SimulatedProcess
     }
     for (const handler of this.#dirtyHandlers) {
       const link = handler.transport as Link | null;
-      this.#see("bytes for a learner", handler.out.length, this.#options.bounds.learnerBytesMax);
+      this.#see("bytes for a learner", handler.out.length, this.#options.settings.bounds.learnerBytesMax);
       if (link === null || link.isStreaming || this.#isFull(link)) continue;
       this.#dirtyHandlers.delete(handler);
       handler.flushing = false;
@@ -345,7 +372,7 @@ export class SimulatedProcess
     }
     this.#holdLeader();
     const { outstandingProposals = 0 } = this.core ?? {};
-    this.#see("proposals under way", outstandingProposals, this.#options.bounds.proposalsMax);
+    this.#see("proposals under way", outstandingProposals, this.#options.settings.bounds.proposalsMax);
     this.#arm();
   }
 
@@ -356,8 +383,13 @@ export class SimulatedProcess
   }
 
   #seeClient({ out, heldCount }: ClientConnection): void {
-    this.#see("bytes for a client", out.length, this.#options.bounds.clientBytesMax);
-    this.#see("requests of a client that wait", heldCount, heldRequestsMax);
+    const { requestThrottle } = this.#options.settings.server;
+    this.#see("bytes for a client", out.length, this.#options.settings.bounds.clientBytesMax);
+    this.#see(
+      "requests of a client that wait",
+      heldCount,
+      Math.max(heldRequestsMax, requestThrottle.maxRequests),
+    );
   }
 
   /** A learner that has enough is not read for, as `PacketSocket` has it. */
@@ -372,12 +404,16 @@ export class SimulatedProcess
   /** What comes for a learner that has enough waits inside it. */
   #seeWaiting(length: number): void {
     this.#waitingBytes = this.#learner?.isFull === true ? this.#waitingBytes + length : 0;
-    this.#see("bytes of its leader that wait", this.#waitingBytes, this.#options.bounds.learnerBytesMax);
+    this.#see(
+      "bytes of its leader that wait",
+      this.#waitingBytes,
+      this.#options.settings.bounds.learnerBytesMax,
+    );
   }
 
   /** Whether a learner takes less than it is sent; once it has everything the rest follows. */
   #isFull({ end }: Link): boolean {
-    if (end.unsentBytes <= this.#options.bounds.socketBytesMax) return false;
+    if (end.unsentBytes <= this.#options.settings.bounds.socketBytesMax) return false;
     end.whenDrained ??= () => this.#wake();
     return true;
   }
@@ -441,7 +477,7 @@ export class SimulatedProcess
       this.#leaderEnd = near;
       this.#learner = learner;
       const splitter = this.#splitter((packet) => {
-        if (packet.type === PacketType.PING && this.#known !== null) near.told.push(this.#known.tell());
+        if (syncPacketTypes.has(packet.type)) this.#enter("learnerSyncing");
         this.input(() => this.peer?.leaderPacket(learner, packet));
       }, near);
       this.#leaderSplitter = splitter;
@@ -517,6 +553,7 @@ export class SimulatedProcess
 
   listen(port: LearnerPort): void {
     this.listening = port;
+    if (port === "quorum") this.#enter("elected");
   }
 
   unlisten(): void {
@@ -529,9 +566,9 @@ export class SimulatedProcess
     this.#ends.add(end);
     handler.transport = new Link(end);
     const splitter = this.#splitter((packet) => {
-      if (packet.type === PacketType.PING)
-        for (const sessionId of end.other?.told.shift() ?? [])
-          this.#known?.heard(sessionId, this.#time.nowMs);
+      if (packet.type === PacketType.PING && packet.data !== null && this.#known !== null)
+        for (const { sessionId } of TouchTable.decode(packet.data)) this.#heardOf(sessionId);
+      if (packet.type === PacketType.REVALIDATE) this.#enter("sessionResuming");
       this.input(() => this.peer?.learnerPacket(handler, packet));
     }, end);
     end.listener = {
@@ -570,7 +607,7 @@ export class SimulatedProcess
         link.end.send(bytes);
         do await this.#time.sleep(1);
         while (
-          link.end.unsentBytes > this.#options.bounds.socketBytesMax &&
+          link.end.unsentBytes > this.#options.settings.bounds.socketBytesMax &&
           !link.end.isClosed &&
           this.isAlive
         );
@@ -590,17 +627,14 @@ export class SimulatedProcess
 
   end(zxid: bigint): void {
     const data = this.#txn.view();
-    if (this.core?.role.kind === "leader") this.#seeSession(data);
+    const request = this.#submitted;
+    if (request !== null) {
+      this.#host.observer.onProposed(this.sid, zxid, pooledCopy(data), request);
+      if (request.type === OpCode.createSession) this.#heardOf(request.sessionId);
+      if (request.type === OpCode.closeSession) this.#enter("sessionClosing");
+      if (request.type === OpCode.reconfig) this.#enter("reconfigPending");
+    }
     this.#storage?.append(zxid, data);
-  }
-
-  /** Clients of a run never close their sessions: who does is a leader that has heard nothing for too long. */
-  #seeSession(data: Uint8Array): void {
-    const { type, clientId } = TxnHeader.read(this.#readerOf(data, 0, data.length));
-    if (type === OpCode.createSession) this.#known?.heard(clientId, this.#time.nowMs);
-    if (type !== OpCode.closeSession) return;
-    const silentMs = this.#known?.silentMs(clientId, this.#time.nowMs) ?? 0;
-    this.#host.ends(this.sid, clientId, silentMs * this.#options.clockRate);
   }
 
   // ---- clients ----------------------------------------------------------------------------------------------
@@ -608,26 +642,45 @@ export class SimulatedProcess
   openDoor(role: Role, mode: "leader" | "follower" | "observer"): ZooKeeperServer {
     const data = this.#data;
     if (data === null) throw new Error("a role without data");
-    const { tickTimeMs, sid, bounds } = this.#options;
-    const options = serverOptionsOf({
-      globalOutstandingLimit: bounds.outstandingLimit,
-      outboundBytesMax: bounds.clientBytesMax,
-      tickTimeMs,
-      minSessionTimeoutMs: tickTimeMs * 2,
-      maxSessionTimeoutMs: tickTimeMs * 20,
-      sessionServerId: Number(sid),
-      maxClientCnxns: 0,
-      containerCheckIntervalMs: 1000,
-      linearizableReads: this.hasLinearizableReads,
-      prep: { reconfigEnabled: true, extendedTypesEnabled: true },
-    });
-    const state = { tree: data.tree, timeouts: data.timeouts, lastZxid: data.lastZxid, log: this };
-    if (role.kind === "leader") this.#host.leads(sid, Number(role.epochZxid >> 32n));
-    this.core = new ZooKeeperServer(options, state, this, this.#clock, () => this.#random.next(), role);
-    this.#known = new KnownSessions(this.#time.nowMs);
-    this.#options.mutant?.served?.(this.core);
-    this.#host.trace(sid, `serves as ${mode} at ${data.lastZxid.toString(16)}`);
-    return this.core;
+    const { sid, settings, mutant } = this.#options;
+    const options = serverOptionsOf({ ...settings.server, sessionServerId: Number(sid) });
+    const { tree, timeouts, lastZxid } = data;
+    this.#host.trace(sid, `serves as ${mode} at ${lastZxid.toString(16)}`);
+    const epoch = role.kind === "leader" ? Number(role.epochZxid >> 32n) : null;
+    if (role.kind !== "readOnly") this.#host.observer.onServing(sid, epoch, lastZxid);
+    const state = { tree, timeouts, lastZxid, log: this, metrics: this.#metrics };
+    const core = new ZooKeeperServer(options, state, this, this.#clock, () => this.#random.next(), role);
+    this.core = core;
+    if (this.#memory !== null) core.memoryIs(this.#memory);
+    if (role.kind === "leader") this.#observeLeader(core);
+    mutant?.served?.(core, this.#mutantTools(data));
+    return core;
+  }
+
+  /** Notes which request each transaction is made from, and checks that no session expires early. */
+  #observeLeader({ writePath, leaderWrites }: ZooKeeperServer): void {
+    const known = (this.#known = new KnownSessions(this.#clock.monotonicMs));
+    const submit = writePath.submit.bind(writePath);
+    writePath.submit = (submission, reader, ...others) => {
+      const { type, sessionId, fromClient } = submission;
+      const { position } = reader;
+      this.#submitted = { type, sessionId, fromClient, body: pooledCopy(reader.readBytes(reader.remaining)) };
+      reader.position = position;
+      return submit(submission, reader, ...others);
+    };
+    if (leaderWrites === null) return;
+    const expire = leaderWrites.expire.bind(leaderWrites);
+    leaderWrites.expire = (session) => {
+      const silentMs = known.silentMs(session.id, this.#clock.monotonicMs);
+      if (silentMs < session.timeoutMs && !session.local)
+        this.#host.violated(`server ${this.sid} expires a session ${silentMs} ms after it has heard of it`);
+      expire(session);
+    };
+  }
+
+  #heardOf(sessionId: bigint): void {
+    this.#setClock();
+    this.#known?.onHeard(sessionId, this.#clock.monotonicMs);
   }
 
   closeDoor(): void {
@@ -635,11 +688,11 @@ export class SimulatedProcess
     this.#known = null;
   }
 
-  /** A frame of a client, as an input; one of a session that is open keeps it alive. */
+  /** A frame of a client, as an input. A request keeps its session alive, unless it only authenticates. */
   frame(connection: ClientConnection, bytes: Uint8Array): void {
-    if (connection.phase === "open" && this.core?.stopped === false)
-      this.#known?.heard(connection.sessionId, this.#time.nowMs);
+    const isCounted = connection.phase === "open" && this.core?.stopped === false;
     this.core?.frame(connection, bytes, 0, bytes.length);
+    if (isCounted && !connection.stale && !isAuthentication(bytes)) this.#heardOf(connection.sessionId);
   }
 
   flush(connection: ClientConnection): void {
@@ -676,4 +729,9 @@ function taken(out: JuteWriter): Uint8Array {
   const bytes = out.view();
   out.clear();
   return bytes;
+}
+
+function isAuthentication(frame: Uint8Array): boolean {
+  const type = new DataView(frame.buffer, frame.byteOffset).getInt32(4);
+  return type === OpCode.auth || type === OpCode.sasl;
 }

@@ -6,7 +6,11 @@ export class StoredConfigs implements ConfigFiles {
   committed: QuorumConfig;
   lastSeen: QuorumConfig | null = null;
 
-  constructor(committed: QuorumConfig) {
+  /** Called after a configuration is stored as committed. */
+  readonly onCommitted?: (() => void) | undefined;
+
+  constructor(committed: QuorumConfig, onCommitted?: () => void) {
+    this.onCommitted = onCommitted;
     this.committed = committed;
   }
 
@@ -17,5 +21,6 @@ export class StoredConfigs implements ConfigFiles {
   saveCommitted(config: QuorumConfig, isLastSeen: boolean): void {
     this.committed = config;
     if (isLastSeen) this.lastSeen = null;
+    this.onCommitted?.();
   }
 }

@@ -20,6 +20,9 @@ const sharesLeftOut = [0, 0.3, 0.6, 0.85];
 /** Simulated seconds under faults. They are 30 on average. */
 const lengths = [6, 12, 18, 24, 30, 30, 45, 75];
 
+const serverCounts = [3, 3, 3, 3, 3, 3, 3, 3, 3, 5, 5, 5, 5, 5, 5, 5, 4, 4, 2, 1];
+const thinkTimesMs = [20, 60, 60, 250, 250, 1500];
+
 /**
  * What one seed does and what it leaves out. Few kinds come often in a run that leaves out many, so that rare ones meet.
  * Faults and requests are as frequent as in a run with all kinds.
@@ -29,8 +32,9 @@ export class Swarm {
   /** Each as often as its weight. "set" is always there: the others check what it writes. */
   readonly operations: readonly Operation[];
   readonly workloads: readonly WorkloadName[];
-  /** Whether the servers have `linearizableReads`. */
-  readonly hasLinearizableReads: boolean;
+  readonly serverCount: number;
+  /** Longest time between a reply and a client's next request. */
+  readonly thinkMsMax: number;
   readonly #random: SeededRandom;
 
   constructor(seed: number) {
@@ -38,7 +42,8 @@ export class Swarm {
     const random = new SeededRandom(~seed);
     this.#random = random;
     this.seconds = lengths[random.below(lengths.length)];
-    this.hasLinearizableReads = random.chance(0.25);
+    this.serverCount = serverCounts[random.below(serverCounts.length)];
+    this.thinkMsMax = thinkTimesMs[random.below(thinkTimesMs.length)];
     const kept = this.keepSome(Object.keys(weights) as Operation[]);
     this.operations = [...new Set<Operation>(["set", ...kept])].flatMap((name) =>
       Array.from({ length: weights[name] }, () => name),

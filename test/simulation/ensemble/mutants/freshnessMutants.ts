@@ -11,20 +11,20 @@ export const freshnessMutants: Mutants = {
   // As Apache's leader does.
   "a leader answers a sync without asking a quorum": {
     kinds: ["deposeLeader"],
-    hasLinearizableReads: false,
+    settings: { linearizableReads: false },
     served: ({ role }) => {
       if (role.kind === "leader") replace(role.proofs, "ask", () => role.proofs.proven);
     },
   },
   "a leader answers a linearizable read without asking a quorum": {
     kinds: ["deposeLeader"],
-    hasLinearizableReads: true,
+    settings: { linearizableReads: true },
     served: (server) => {
       if (server.role.kind === "leader") readAtOnce(server);
     },
   },
   "a learner answers a linearizable read without asking its leader": {
-    hasLinearizableReads: true,
+    settings: { linearizableReads: true },
     served: (server) => {
       if (server.role.kind === "learner") readAtOnce(server);
     },

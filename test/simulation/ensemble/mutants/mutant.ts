@@ -11,7 +11,8 @@ import type { QuorumPeer } from "../../../../src/core/peer/quorumPeer.ts";
 import type { QuorumConfig } from "../../../../src/core/quorum/quorumConfig.ts";
 import type { ZooKeeperServer } from "../../../../src/core/server/zooKeeperServer.ts";
 import type { FileSystem } from "../../../../src/core/storage/fileSystem.ts";
-import type { WorkloadName } from "../workloads/workloads.ts";
+import type { Overrides } from "../draws.ts";
+import type { WorkloadName } from "../workloads/workloadName.ts";
 
 /** What a mutant may get at beside the effects that it changes. */
 export interface MutantTools {
@@ -25,15 +26,24 @@ export interface MutantTools {
 /** What a member asks of its disk, its network and the door for clients, in one object. */
 export type PeerCalls = ElectionNetwork & MasterLink & LearnerLinks & RoleDoor & Omit<PeerDisk, "done">;
 
+/** A change to the source of a file below src/core. */
+export interface Patch {
+  readonly file: string;
+  readonly before: string;
+  readonly after: string;
+}
+
 /** A server with one fault. Only the simulator can make one. */
 export interface Mutant {
+  /** Its source differs. Only `simulateMutants.ts` builds such a server. */
+  readonly patches?: readonly Patch[];
   /** Some of what it asks for comes to something else. */
   effects?(effects: PeerCalls, tools: MutantTools): Partial<PeerCalls>;
-  /** Faults that bring it out; sudden deaths and all others in turns by default. */
+  /** Faults that bring it out; the seed decides by default. */
   readonly kinds?: readonly string[];
-  /** Workloads and the setting that bring it out; the seed decides by default. */
+  /** Workloads and settings that bring it out; the seed decides by default. */
   readonly workloads?: readonly WorkloadName[];
-  readonly hasLinearizableReads?: boolean;
+  readonly settings?: Overrides;
   /** It goes by another configuration. */
   config?(config: QuorumConfig): QuorumConfig;
   /** It goes by another proposed configuration than the one that it has kept, or by none. */
@@ -43,7 +53,7 @@ export interface Mutant {
   /** Its part in the ensemble is another one. */
   peer?(peer: QuorumPeer, tools: MutantTools): void;
   /** What serves its clients, in each role, is another one. */
-  served?(server: ZooKeeperServer): void;
+  served?(server: ZooKeeperServer, tools: MutantTools): void;
 }
 
 export type Mutants = Readonly<Record<string, Mutant>>;

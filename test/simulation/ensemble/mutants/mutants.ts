@@ -2,6 +2,7 @@ import { absenceMutants } from "./absenceMutants.ts";
 import { diskMutants } from "./diskMutants.ts";
 import { electionMutants } from "./electionMutants.ts";
 import { freshnessMutants } from "./freshnessMutants.ts";
+import { guaranteeMutants } from "./guaranteeMutants.ts";
 import type { Mutants } from "./mutant.ts";
 import { reconfigurationMutants } from "./reconfigurationMutants.ts";
 import { repairMutants } from "./repairMutants.ts";
@@ -15,6 +16,7 @@ export const mutants: Mutants = {
   ...diskMutants,
   ...electionMutants,
   ...freshnessMutants,
+  ...guaranteeMutants,
   ...reconfigurationMutants,
   ...repairMutants,
   ...serviceMutants,

@@ -78,9 +78,6 @@ export const serviceMutants: Mutants = {
         if (role.kind !== "learner") return effects.openDoor(role, mode);
         const { leader } = role;
         const twice: typeof leader = {
-          get lastProposedZxid() {
-            return leader.lastProposedZxid;
-          },
           revalidate: (sessionId, timeoutMs) => leader.revalidate(sessionId, timeoutMs),
           request: (...words) => {
             leader.request(...words);

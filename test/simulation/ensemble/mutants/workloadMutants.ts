@@ -8,7 +8,7 @@ import type { ZooKeeperServer } from "../../../../src/core/server/zooKeeperServe
 import { StatOffset, statBytes } from "../../../../src/core/znode/statLayout.ts";
 import { requestFrame } from "../../../support/coreFrames.ts";
 import { childrenOf } from "../../../support/treeDump.ts";
-import type { RequestBody, RequestType } from "../clientFrames.ts";
+import type { RequestBody, RequestType } from "../clients/clientFrames.ts";
 import { replace, type Mutants } from "./mutant.ts";
 
 /** The server takes each request of this type for another one. */
@@ -76,7 +76,7 @@ export const workloadMutants: Mutants = {
   },
   "a client that moves loses its watches of children": {
     workloads: ["children"],
-    served: (server) => misread(server, OpCode.setWatches2, (lists) => ({ ...lists, childWatches: [] })),
+    served: (server) => misread(server, OpCode.setWatches, (lists) => ({ ...lists, childWatches: [] })),
   },
   "a lock ends with its holder's connection": {
     workloads: ["lock"],

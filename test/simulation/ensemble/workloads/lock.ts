@@ -15,25 +15,37 @@ import {
 const parent = "/lock";
 
 /**
- * A lock of ephemeral sequential znodes: the lowest number holds it. A client holds it until it asks for the deletion, or
- * until a leader ends its session. Two never hold it at once.
+ * A lock of ephemeral sequential znodes: the lowest number holds it. A client holds it until it asks for the deletion. It
+ * is suspended while its library reports no connection, or has heard nothing for its read timeout. Two never hold it at once.
  */
 export function lock(host: WorkloadHost): Workload {
-  /** Sessions by the names of their znodes. */
-  const holders = new Map<string, bigint>();
+  /** Clients and their sessions, by the names of their znodes. */
+  const holders = new Map<string, { readonly user: User; readonly sessionId: bigint }>();
   const released = new Set<string>();
 
-  function take(znode: string, { name, sessionId }: User): void {
-    holders.set(znode, sessionId);
-    for (const [held, holder] of holders) if (host.endedSessions.has(holder)) holders.delete(held);
-    if (holders.size > 1)
-      host.violated(`${name} takes the lock, and it has two holders: ${[...holders.keys()].join(", ")}`);
+  function take(znode: string, user: User): void {
+    holders.set(znode, { user, sessionId: user.session.id });
+    for (const [held, holder] of holders)
+      if (holder.user.session.id !== holder.sessionId) holders.delete(held);
+    const active = [...holders].filter(
+      ([
+        ,
+        {
+          user: { session },
+        },
+      ]) => session.reliesOnSession,
+    );
+    if (active.length > 1)
+      host.violatedUnless(
+        host.lastReleaseExcuse(host.sids),
+        `${user.name} takes the lock, and it has two holders: ${active.map(([held]) => held).join(", ")}`,
+      );
     host.met("locks taken");
   }
 
   function* attempt(user: User): Steps {
     // The name tells a client its znode, also where the answer to the create was lost.
-    const prefix = `${user.sessionId.toString(16)}-`;
+    const prefix = `${user.session.id.toString(16)}-`;
     const { children } = (yield* ask(OpCode.getChildren, { path: parent, watch: false })).body;
     const queue = (children ?? []).map(String).sort((one, other) => sequenceOf(one) - sequenceOf(other));
     if (!queue.some((name) => name.startsWith(prefix)))
@@ -43,7 +55,7 @@ export function lock(host: WorkloadHost): Workload {
     if (!released.has(first)) {
       take(first, user);
       do yield* pause();
-      while (user.random.chance(0.5));
+      while (user.random.chance(0.9));
     }
     holders.delete(first);
     released.add(first);

@@ -24,7 +24,7 @@ export function logins(host: WorkloadHost): Workload {
       const whenSent = (): void => {
         if (mayWrite || user.random.chance(0.7)) return;
         loggedIn.add(owner);
-        user.logIn(credentialsOf(owner));
+        user.session.authenticate(credentialsOf(owner));
       };
       const body = { path: `/of-${owner}`, data: null, version: -1 };
       const { err } = yield { type: OpCode.setData, body, whenSent };
@@ -37,10 +37,7 @@ export function logins(host: WorkloadHost): Workload {
 
     return {
       round: write,
-      connected: () => {
-        loggedIn.clear();
-        return null;
-      },
+      connected: () => loggedIn.clear(),
     };
   }
 

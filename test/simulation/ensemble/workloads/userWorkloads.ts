@@ -3,23 +3,14 @@ import { CreateMode } from "../../../../protocol/flags.ts";
 import { OpCode } from "../../../../protocol/opcodes.ts";
 import { openAcl } from "../../../support/coreClient.ts";
 import type { Reply } from "../../../support/coreFrames.ts";
+import type { Request } from "../clients/clientFrames.ts";
 import { dataOf } from "../numberData.ts";
-import {
-  ask,
-  pause,
-  Refusal,
-  type Part,
-  type Request,
-  type Steps,
-  type User,
-  type WatchEvent,
-  type Workload,
-} from "./workload.ts";
+import { ask, pause, Refusal, type Part, type Steps, type User, type Workload } from "./workload.ts";
 
 /** A client that sends the requests of workloads. */
 export interface Sender extends User {
-  /** `answered` is not called if the connection is lost. */
-  send(request: Request, answered: (reply: Reply) => void): void;
+  /** `onReply` gets null if a limit has rejected the request. It is not called if the connection is lost. */
+  send(request: Request, onReply: (reply: Reply | null) => void): void;
   violated(text: string): void;
 }
 
@@ -61,7 +52,10 @@ export class UserWorkloads {
     try {
       const next = reply === null ? steps.next() : steps.next(reply);
       if (next.done === true || next.value === null) return stopped(next.done === true);
-      this.#sender.send(next.value, (answer) => this.#goOn(steps, answer, stopped));
+      for (const request of next.value.pipelined ?? []) this.#sender.send(request, () => undefined);
+      this.#sender.send(next.value, (answer) =>
+        answer === null ? stopped(true) : this.#goOn(steps, answer, stopped),
+      );
       next.value.whenSent?.();
     } catch (error) {
       if (!(error instanceof Refusal)) throw error;
@@ -74,17 +68,8 @@ export class UserWorkloads {
     for (const share of this.#shares) {
       if (share.isWaiting || !isSameSession) share.steps = null;
       share.isWaiting = false;
-      const first = share.part.connected?.(isSameSession) ?? null;
-      if (first !== null) this.#goOn(first, null, () => undefined);
+      share.part.connected?.();
     }
-  }
-
-  told(event: WatchEvent): void {
-    const share = this.#shares.find(({ workload }) =>
-      workload.znodes.some(({ path }) => path === event.path),
-    );
-    if (share?.part.told !== undefined) share.part.told(event);
-    else this.#sender.violated(`${this.#sender.name} is told of ${event.path}, which it did not watch`);
   }
 }
 

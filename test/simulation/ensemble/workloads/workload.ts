@@ -4,32 +4,29 @@ import type { replyBodies } from "../../../../protocol/records/bodiesByOpcode.ts
 import type { ACL } from "../../../../protocol/records/client.ts";
 import type { StatPersisted } from "../../../../protocol/records/snapshot.ts";
 import { openAcl } from "../../../support/coreClient.ts";
-import type { Received, Reply } from "../../../support/coreFrames.ts";
+import type { Reply } from "../../../support/coreFrames.ts";
 import type { SeededRandom } from "../../random.ts";
-import type { RequestBody, RequestType } from "../clientFrames.ts";
+import type { Request, RequestBody, RequestType } from "../clients/clientFrames.ts";
+import type { ClientSession } from "../clients/clientSession.ts";
+import type { Verdicts } from "../oracles/verdicts.ts";
+import type { Settings } from "../settings.ts";
 import type { VirtualTime } from "../virtualTime.ts";
 
 /** What the run tells its workloads, and what they tell it. */
-export interface WorkloadHost {
+export interface WorkloadHost extends Verdicts {
   readonly time: VirtualTime;
-  /** Those that a leader has begun to close. */
-  readonly endedSessions: ReadonlySet<bigint>;
+  readonly settings: Settings;
+  readonly sids: readonly bigint[];
   /** Whether the wall clock of any server has jumped in this run. */
   readonly hasClockJumped: boolean;
-  violated(text: string): void;
-  /** Counts a case that a check is about. A check whose case never comes proves nothing. */
-  met(what: string): void;
+  lastReleaseExcuse(sids: readonly (bigint | null)[]): string | null;
 }
 
 /** One client, as a workload sees it. */
 export interface User {
   readonly name: string;
   readonly random: SeededRandom;
-  readonly sessionId: bigint;
-  /** The newest zxid that an answer has shown. */
-  readonly lastZxid: bigint;
-  /** Logs the present connection in with a digest. Nobody waits for the answer. */
-  logIn(credentials: string): void;
+  readonly session: ClientSession;
 }
 
 /** The ensemble after a long quiet time. */
@@ -47,23 +44,12 @@ export interface Workload {
   checkEnd?(end: EndState): void;
 }
 
-export type WatchEvent = Received & { readonly kind: "event" };
-
 /** What one client does in a workload. */
 export interface Part {
-  /** Runs again and again. It ends early where an answer or the session is lost. */
+  /** Runs again and again. It ends early if a reply or the session is lost, or a limit rejects a request. */
   round(): Steps;
-  /** The client has a new connection. Returns what it must send first. */
-  connected?(isSameSession: boolean): Steps | null;
-  /** An event for one of the workload's `znodes`. */
-  told?(event: WatchEvent): void;
-}
-
-export interface Request {
-  readonly type: RequestType;
-  readonly body: RequestBody<RequestType>;
-  /** Runs as soon as the request is sent. */
-  readonly whenSent?: () => void;
+  /** The client has a new connection. */
+  connected?(): void;
 }
 
 /** Requests, each sent as soon as the one before is answered. Null lets the client do other things first. */
@@ -96,16 +82,6 @@ export function create(path: string, flags: number): Steps<Answer<typeof OpCode.
 export function* pause(): Steps {
   yield null;
 }
-
-/** A SetWatches2 without a watch. */
-export const noWatches = {
-  relativeZxid: 0n,
-  dataWatches: [],
-  existWatches: [],
-  childWatches: [],
-  persistentWatches: [],
-  persistentRecursiveWatches: [],
-};
 
 /** The number at the end of a sequential znode's name. */
 export function sequenceOf(name: string | null): number {

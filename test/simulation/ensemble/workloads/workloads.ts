@@ -4,9 +4,12 @@ import { counter } from "./counter.ts";
 import { lock } from "./lock.ts";
 import { logins } from "./logins.ts";
 import { persistentWatches } from "./persistentWatches.ts";
+import type { Settings } from "../settings.ts";
+import { randomRequests } from "./randomRequests.ts";
 import { sequence } from "./sequence.ts";
 import { transfers } from "./transfers.ts";
 import { ttl } from "./ttl.ts";
+import type { WorkloadName } from "./workloadName.ts";
 
 /** What makes each workload, by its name. */
 export const workloads = {
@@ -16,9 +19,17 @@ export const workloads = {
   lock,
   logins,
   persistentWatches,
+  randomRequests,
   sequence,
   transfers,
   ttl,
-};
+} satisfies Record<WorkloadName, unknown>;
 
-export type WorkloadName = keyof typeof workloads;
+export type { WorkloadName };
+
+/** Whether the check of a workload holds under these settings. */
+export function fitsSettings(name: WorkloadName, { server }: Settings): boolean {
+  if (name === "ttl") return server.prep.extendedTypesEnabled;
+  if (name === "logins") return !server.prep.skipAcl;
+  return name !== "containers" || server.containerMaxNeverUsedMs === 0;
+}

@@ -1,9 +1,9 @@
-import { OpCode } from "../../../protocol/opcodes.ts";
-import { ReconfigRequest } from "../../../protocol/records/client.ts";
-import { QuorumConfig } from "../../../src/core/quorum/quorumConfig.ts";
-import type { SeededRandom } from "../random.ts";
-import type { SimulatedProcess } from "./simulatedProcess.ts";
-import type { StoredConfigs } from "./storedConfigs.ts";
+import { OpCode } from "../../../../protocol/opcodes.ts";
+import { ReconfigRequest } from "../../../../protocol/records/client.ts";
+import { QuorumConfig } from "../../../../src/core/quorum/quorumConfig.ts";
+import type { SeededRandom } from "../../random.ts";
+import type { SimulatedProcess } from "../simulatedProcess.ts";
+import type { StoredConfigs } from "../storedConfigs.ts";
 
 type Role = "participant" | "observer";
 
@@ -13,8 +13,10 @@ export interface MembershipHost {
   process(sid: bigint): SimulatedProcess | null;
   /** Who leads; anybody where nobody does. */
   leaderSid(): bigint;
-  /** Of all that has taken effect. */
+  /** Of all that has been proposed. */
   newestZxid(): bigint;
+  /** May send the request through a client, as the super user. Returns whether it has. */
+  sendAsOperator(request: ReconfigRequest): boolean;
   /** What a server has on disk of configurations. */
   storedConfigs(sid: bigint): StoredConfigs | null;
 }
@@ -37,13 +39,15 @@ export class MembershipChanges {
     if (leader?.core?.role.kind !== "leader" || config === undefined) return;
     const asked = change(config);
     if (asked === null) return;
-    const body = ReconfigRequest.encode({
+    const request = {
       joiningServers: null,
       leavingServers: null,
       newMembers: null,
       curConfigId: -1n,
       ...asked,
-    });
+    };
+    if (this.#host.sendAsOperator(request)) return;
+    const body = ReconfigRequest.encode(request);
     // The request has no connection, and so no login. It counts as a super user's.
     const { access } = leader.core.options;
     Reflect.set(access, "allows", () => true);
@@ -57,14 +61,15 @@ export class MembershipChanges {
 
   leaves(config: QuorumConfig, sid: bigint): Partial<ReconfigRequest> | null {
     const others = [...config.votingMembers].filter((voter) => voter !== sid);
-    return others.length < 2 ? null : { leavingServers: String(sid) };
+    return others.length < 1 ? null : { leavingServers: String(sid) };
   }
 
   /** Lines of some servers in some roles, of which two vote at least. */
   anyMembers(random: SeededRandom): string[] {
+    const votersMin = Math.min(2, this.#host.sids.length);
     for (;;) {
       const roles = this.#host.sids.map((sid) => [sid, random.below(4)] as const);
-      if (roles.filter(([, role]) => role >= 2).length < 2) continue;
+      if (roles.filter(([, role]) => role >= 2).length < votersMin) continue;
       return roles
         .filter(([, role]) => role > 0)
         .map(([sid, role]) => this.line(sid, role === 1 ? "observer" : "participant"));

@@ -1,6 +1,6 @@
-import { limitNodeName, quotaRoot, statsPath } from "../../../src/core/tree/quota/quotaPaths.ts";
-import type { Tree } from "../../../src/core/tree/tree.ts";
-import { allPaths } from "../../support/treeDump.ts";
+import { limitNodeName, quotaRoot, statsPath } from "../../../../src/core/tree/quota/quotaPaths.ts";
+import type { Tree } from "../../../../src/core/tree/tree.ts";
+import { allPaths } from "../../../support/treeDump.ts";
 
 /**
  * Quotas whose counts are not those of the nodes below them. No digest and no transaction holds counts: each server keeps

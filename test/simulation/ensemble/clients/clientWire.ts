@@ -1,8 +1,8 @@
-import type { ClientConnection } from "../../../src/core/server/clients/clientConnection.ts";
-import type { ZooKeeperServer } from "../../../src/core/server/zooKeeperServer.ts";
-import type { SeededRandom } from "../random.ts";
-import type { SimulatedProcess } from "./simulatedProcess.ts";
-import type { VirtualTime } from "./virtualTime.ts";
+import type { ClientConnection } from "../../../../src/core/server/clients/clientConnection.ts";
+import type { ZooKeeperServer } from "../../../../src/core/server/zooKeeperServer.ts";
+import type { SeededRandom } from "../../random.ts";
+import type { SimulatedProcess } from "../simulatedProcess.ts";
+import type { VirtualTime } from "../virtualTime.ts";
 
 /** How soon a server notices that it may read on. */
 const readPauseMs = 2;
@@ -37,11 +37,6 @@ export class ClientWire {
 
   send(bytes: Uint8Array): void {
     this.#later(() => this.process.frame(this.connection, bytes));
-  }
-
-  /** A login does not keep a session alive. */
-  logIn(bytes: Uint8Array): void {
-    this.#later(() => this.#core.frame(this.connection, bytes, 0, bytes.length));
   }
 
   end(): void {

@@ -1,4 +1,5 @@
-import { heldRequestsMax } from "../../../src/core/server/clients/waitingRequests.ts";
+import { heldRequestsMax } from "../../../../src/core/server/clients/waitingRequests.ts";
+import type { Draws } from "../draws.ts";
 
 /** What may wait where in the servers of a run, and how much its clients ask for. */
 export interface Bounds {
@@ -41,10 +42,11 @@ const tight: typeof wide = {
 /** Notifications for one server that have not arrived: as many as Apache's receiving queue takes. */
 export const notificationsMax = 100;
 
-/** One run in eight is tight, and one has quotas. */
-export function boundsOf(seed: number, servers: number): Bounds {
-  const bounds = seed % 8 === 2 ? tight : wide;
-  return { ...bounds, hasQuotas: seed % 8 === 5, proposalsMax: servers * (bounds.outstandingLimit + 40) };
+export function boundsOf(draws: Draws, servers: number): Bounds {
+  const bounds = draws.pick("bounds", "wide", "wide", "tight") === "tight" ? tight : wide;
+  const outstandingLimit = draws.pick("globalOutstandingLimit", bounds.outstandingLimit, 2);
+  const hasQuotas = draws.flag("quotas", false);
+  return { ...bounds, outstandingLimit, hasQuotas, proposalsMax: servers * (bounds.outstandingLimit + 40) };
 }
 
 /** What is looked at whenever something may have grown, with the most that may be there. */

@@ -1,5 +1,5 @@
-import type { SeededRandom } from "../random.ts";
-import { diskError, type DiskOperation, type SimulatedDisk } from "../simulatedDisk.ts";
+import type { SeededRandom } from "../../random.ts";
+import { diskError, type DiskOperation, type SimulatedDisk } from "../../simulatedDisk.ts";
 
 /** What a disk of the network, or one that is not mounted yet, answers for a file that it has. */
 const codes = ["EIO", "ESTALE", "EACCES", "ENOENT"];

@@ -1,15 +1,29 @@
-import { Xid } from "../../../protocol/flags.ts";
-import { JuteReader } from "../../../protocol/jute/reader.ts";
-import type { Codec, Infer } from "../../../protocol/jute/schema.ts";
-import { JuteWriter } from "../../../protocol/jute/writer.ts";
-import { replyBodyOf, requestBodies } from "../../../protocol/records/bodiesByOpcode.ts";
-import { ConnectResponse, ReplyHeader, WatcherEvent } from "../../../protocol/records/client.ts";
-import type { Received } from "../../support/coreFrames.ts";
-import { pooledCopy } from "../pooledCopy.ts";
+import { Xid } from "../../../../protocol/flags.ts";
+import { JuteReader } from "../../../../protocol/jute/reader.ts";
+import type { Codec, Infer } from "../../../../protocol/jute/schema.ts";
+import { JuteWriter } from "../../../../protocol/jute/writer.ts";
+import { replyBodyOf, requestBodies } from "../../../../protocol/records/bodiesByOpcode.ts";
+import { ConnectResponse, ReplyHeader, WatcherEvent } from "../../../../protocol/records/client.ts";
+import type { Received } from "../../../support/coreFrames.ts";
+import { pooledCopy } from "../../pooledCopy.ts";
 
 export type RequestType = keyof typeof requestBodies;
 export type RequestBody<K extends RequestType> = Infer<(typeof requestBodies)[K]>;
 
+export interface Request {
+  readonly type: RequestType;
+  readonly body: RequestBody<RequestType>;
+  /** Number of bytes that are missing at the end of its frame. */
+  readonly cutBytes?: number;
+  /** Whether the server may close the connection for it. */
+  readonly mayDisconnect?: boolean;
+  /** Requests that go before it without waiting for their replies. Only the oracles judge those. */
+  readonly pipelined?: readonly Request[];
+  /** Runs as soon as the request is sent. */
+  readonly whenSent?: () => void;
+}
+
+const replyHeaderBytes = 16;
 const writer = new JuteWriter();
 const reader = new JuteReader(new Uint8Array(0));
 
@@ -35,7 +49,8 @@ export class ClientFrames {
       reader.reset(bytes, at, bytes.length);
       const length = reader.readInt();
       reader.end = reader.position + length;
-      received.push(this.#frame());
+      // A read-only server without local sessions answers a new client with an error reply, which libraries cannot read.
+      if (this.#isConnected || length > replyHeaderBytes) received.push(this.#frame());
     }
     return received;
   }
@@ -43,7 +58,12 @@ export class ClientFrames {
   #frame(): Received {
     if (!this.#isConnected) {
       this.#isConnected = true;
-      return { kind: "connect", response: ConnectResponse.read(reader), readOnlyByte: null };
+      const response = ConnectResponse.read(reader);
+      return {
+        kind: "connect",
+        response,
+        readOnlyByte: reader.remaining > 0 ? Number(reader.readBoolean()) : null,
+      };
     }
     const { xid, zxid, err } = ReplyHeader.read(reader);
     if (xid === Xid.NOTIFICATION) {

@@ -1,0 +1,27 @@
+import Mocha from "mocha";
+import { EnsembleRun } from "../ensemble/ensembleRun.ts";
+import { reuseMemories } from "../ensemble/reusedMemory.ts";
+
+/** Runs the simulations of one server's disk and of restores, then general seeds of the ensemble. Returns the failures. */
+export async function runSimulations(
+  seedCount: number,
+  onProgress: (text: string) => void,
+): Promise<string[]> {
+  const mocha = new Mocha({ reporter: "dot", timeout: 0 });
+  mocha.suite.emit("pre-require", globalThis, "", mocha);
+  await import("../disk.test.ts");
+  await import("../faults.test.ts");
+  await import("../readiness.test.ts");
+  await import("../restore.test.ts");
+  await import("../restoredEnsemble.test.ts");
+  const failedCount = await new Promise<number>((resolve) => mocha.run(resolve));
+  const failures = failedCount === 0 ? [] : [`${failedCount} simulations of the disk fail`];
+  const takeMemoriesBack = reuseMemories();
+  for (let seed = 1; seed <= seedCount; seed++) {
+    const { violations } = await new EnsembleRun({ seed }).run();
+    takeMemoriesBack();
+    if (violations.length > 0) failures.push(`seed ${seed} fails: ${violations[0]}`);
+    if (seed % 100 === 0) onProgress(`${seed} of ${seedCount} seeds`);
+  }
+  return failures;
+}

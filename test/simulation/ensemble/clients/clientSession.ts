@@ -1,0 +1,446 @@
+import { ErrorCode } from "../../../../protocol/errors.ts";
+import { Xid } from "../../../../protocol/flags.ts";
+import { OpCode } from "../../../../protocol/opcodes.ts";
+import type { ConnectResponse } from "../../../../protocol/records/client.ts";
+import { encodeUtf8 } from "../../../../src/core/auth/charsets.ts";
+import type { ClientConnection } from "../../../../src/core/server/clients/clientConnection.ts";
+import { connectFrame, type Received, type Reply } from "../../../support/coreFrames.ts";
+import type { SeededRandom } from "../../random.ts";
+import { znodeReadTypes } from "../oracles/readRules.ts";
+import type { SentRequest } from "../oracles/replyOracle.ts";
+import { hex } from "../oracles/verdicts.ts";
+import { WatchOracle } from "../oracles/watchOracle.ts";
+import type { SimulatedProcess } from "../simulatedProcess.ts";
+import type { Scheduled } from "../virtualTime.ts";
+import { ClientFrames, type Request } from "./clientFrames.ts";
+import type { ClientHost } from "./clientHost.ts";
+import { ClientLink } from "./clientLink.ts";
+import { ClientWire } from "./clientWire.ts";
+import type { Library } from "./libraries.ts";
+import { setWatchesRequests, trackWatches } from "./watchRequests.ts";
+
+/** The application above a session. */
+export interface SessionListener {
+  onConnected(isSameSession: boolean): void;
+  /** The requests in flight get no reply. */
+  onDisconnected(): void;
+}
+
+interface Pending extends SentRequest {
+  readonly xid: number;
+  /** Null for a setWatches, whose error every library ignores. */
+  readonly onReply: ((reply: Reply) => void) | null;
+}
+
+const noPassword = new Uint8Array(16);
+
+/**
+ * A client library with its sessions: it connects, pings, times out, numbers requests and restores watches the way that
+ * `library` does. Everything that it receives passes the oracles.
+ */
+export class ClientSession {
+  readonly name: string;
+  readonly library: Library;
+  readonly uplink: ClientLink;
+  readonly downlink: ClientLink;
+  id = 0n;
+  /** The negotiated session timeout. */
+  timeoutMs: number;
+  state: "disconnected" | "connecting" | "connected" | "stopped" = "disconnected";
+  /** Whether the session is, or was last, on a read-only server. */
+  isReadOnly = false;
+  /** The server of the present connection, or of the last one. */
+  sid: bigint | null = null;
+  requestCount = 0;
+  ackedCount = 0;
+  expiredCount = 0;
+  readonly #host: ClientHost;
+  readonly #random: SeededRandom;
+  readonly #listener: SessionListener;
+  readonly #requestedTimeoutMs: number;
+  readonly #acceptsReadOnly: boolean;
+  readonly #watches: WatchOracle;
+  #wire: ClientWire | null = null;
+  #frames = new ClientFrames();
+  #password: Uint8Array = noPassword;
+  #nextXid: number;
+  #lastZxid = 0n;
+  #pending: Pending[] = [];
+  #timer: Scheduled | null = null;
+  #pingDueMs = 0;
+  #silenceEndsMs = 0;
+  /** When the newest frame would have arrived without a fault of the client's own link. */
+  #heardMs = 0;
+  /** When the newest request was sent that was answered in this session. */
+  #answeredMs = 0;
+  #connectedMs = 0;
+  #pausedUntilMs = 0;
+  /** The application has closed the session. */
+  #isClosing = false;
+  /** The application has sent something for which a server closes the connection. */
+  #expectsClose = false;
+  /** The servers that the session has used. */
+  readonly #usedSids = new Set<bigint>();
+
+  constructor(
+    name: string,
+    library: Library,
+    timeoutMs: number,
+    host: ClientHost,
+    random: SeededRandom,
+    listener: SessionListener,
+  ) {
+    this.name = name;
+    this.library = library;
+    this.timeoutMs = this.#requestedTimeoutMs = timeoutMs;
+    this.#host = host;
+    this.#random = random;
+    this.#listener = listener;
+    this.#nextXid = library.firstXid;
+    this.#acceptsReadOnly = library.canBeReadOnly && random.chance(0.6);
+    this.uplink = new ClientLink(host.time);
+    this.downlink = new ClientLink(host.time);
+    this.#watches = new WatchOracle(host.history.tree, (text) =>
+      host.violatedUnless(host.lastReleaseExcuse([...this.#usedSids]), `${name} ${text}`),
+    );
+  }
+
+  get process(): SimulatedProcess | null {
+    return this.#wire?.process ?? null;
+  }
+
+  get pendingCount(): number {
+    return this.#pending.length;
+  }
+
+  get isPaused(): boolean {
+    return this.#pausedUntilMs > this.#host.time.nowMs;
+  }
+
+  /**
+   * Whether the application may rely on its ephemeral znodes, and so on a lock: the library reports a connection, and has
+   * heard from the server within its read timeout. No server can protect a paused client.
+   */
+  get reliesOnSession(): boolean {
+    const isOpen = this.state === "connected" && !this.isReadOnly && !this.#isClosing && !this.isPaused;
+    return isOpen && this.#host.time.nowMs < this.#heardMs + this.#readTimeoutMs;
+  }
+
+  get #readTimeoutMs(): number {
+    return (this.timeoutMs * 2) / 3;
+  }
+
+  // ---- connection -------------------------------------------------------------------------------------------
+
+  /** Tries servers until one accepts, beginning with `sid`. */
+  connect(delayMs: number, sid: bigint | null = null): void {
+    const { time, sids } = this.#host;
+    time.after(delayMs, () => {
+      if (this.state !== "disconnected") return;
+      const process = this.#host.process(sid ?? sids[this.#random.below(sids.length)]);
+      const isReachable = !this.uplink.isBlocked && !this.downlink.isBlocked && !this.isPaused;
+      const wire = isReachable ? this.#open(process) : null;
+      if (wire === null) this.connect(20 + this.#random.below(200));
+      else this.#handshake(wire);
+    });
+  }
+
+  #open(process: SimulatedProcess | null): ClientWire | null {
+    const core = process?.core ?? null;
+    if (process === null || core === null || process.pausedUntilMs > this.#host.time.nowMs) return null;
+    let connection = null as ClientConnection | null;
+    const remoteAddress = `10.1.0.${this.name.charCodeAt(0)}`;
+    process.input(
+      () => (connection = core.accept({ remoteAddress, remotePort: 1, secure: false, authIds: [] })),
+    );
+    if (connection === null) return null;
+    connection.transport = this;
+    return new ClientWire(process, core, connection, this.#host.time, this.#random);
+  }
+
+  #handshake(wire: ClientWire): void {
+    const { library } = this;
+    const { time, sids } = this.#host;
+    // A session that began on a read-only server is not resumed.
+    if (this.isReadOnly && this.#isReadOnlySession) this.#forgetSession();
+    this.#wire = wire;
+    this.sid = wire.process.sid;
+    this.#usedSids.add(wire.process.sid);
+    this.state = "connecting";
+    this.#expectsClose = false;
+    this.#frames = new ClientFrames();
+    if (library.restartsXids) this.#nextXid = library.firstXid;
+    this.#pingDueMs = Infinity;
+    this.#silenceEndsMs =
+      time.nowMs +
+      (library.hasLongConnectTimeout ? this.#readTimeoutMs * 10 : this.timeoutMs / Math.min(3, sids.length));
+    this.#armTimer();
+    const frame = connectFrame({
+      timeOut: this.#requestedTimeoutMs,
+      sessionId: this.id,
+      passwd: this.#password,
+      lastZxidSeen: this.#lastZxid,
+      readOnly: library.canBeReadOnly ? this.#acceptsReadOnly : null,
+    });
+    this.uplink.pass(() => wire.send(frame));
+  }
+
+  #isReadOnlySession = false;
+
+  /** Gives the connection up, whatever is in flight, and connects again, by default after the library's delay. */
+  reconnect(delayMs: number | null = null, sid: bigint | null = null): void {
+    const wire = this.#wire;
+    if (wire === null) return;
+    this.uplink.pass(() => wire.end());
+    this.#onLost(delayMs, sid);
+  }
+
+  /** Sends closeSession. The next connection begins a new session, whether or not a reply comes. */
+  close(): void {
+    this.#isClosing = true;
+    this.send({ type: OpCode.closeSession, body: {} }, () => this.reconnect());
+  }
+
+  /** The client's process ends. The server learns of it only if `closesSocket`. */
+  stop(closesSocket: boolean): void {
+    if (closesSocket) this.reconnect();
+    this.#timer?.cancel();
+    this.#wire = null;
+    this.state = "stopped";
+  }
+
+  /** The client's process does not run for so long. */
+  pause(ms: number): void {
+    this.#pausedUntilMs = Math.max(this.#pausedUntilMs, this.#host.time.nowMs + ms);
+    this.downlink.block(ms);
+  }
+
+  #onLost(delayMs: number | null = null, sid: bigint | null = null): void {
+    this.#timer?.cancel();
+    this.#wire = null;
+    this.#pending = [];
+    this.state = "disconnected";
+    if (this.#isClosing) this.#forgetSession();
+    if (this.library.setWatches === "none") this.#watches.remove(() => true);
+    this.#listener.onDisconnected();
+    this.connect(delayMs ?? this.#random.below(this.library.reconnectDelayMsMax), sid);
+  }
+
+  #forgetSession(): void {
+    this.id = 0n;
+    this.#password = noPassword;
+    this.#lastZxid = 0n;
+    this.#answeredMs = 0;
+    this.#isClosing = false;
+    this.#nextXid = this.library.firstXid;
+    this.#usedSids.clear();
+    this.#watches.remove(() => true);
+  }
+
+  #armTimer(): void {
+    const { time } = this.#host;
+    const dueMs = Math.max(Math.min(this.#pingDueMs, this.#silenceEndsMs), this.#pausedUntilMs);
+    this.#timer?.cancel();
+    this.#timer = time.after(Math.max(0, dueMs - time.nowMs) + 0.01, () => this.#onTimer());
+  }
+
+  #onTimer(): void {
+    const { nowMs } = this.#host.time;
+    if (this.isPaused) return this.#armTimer();
+    if (nowMs >= this.#silenceEndsMs) {
+      if (this.state === "connected") this.#judgeDisconnect("times out");
+      return this.reconnect();
+    }
+    if (nowMs >= this.#pingDueMs) {
+      this.#pingDueMs = nowMs + this.#readTimeoutMs / 2;
+      this.#transmit(this.#frames.request(OpCode.ping, Xid.PING, {}));
+    }
+    this.#armTimer();
+  }
+
+  /** A healthy ensemble disconnects nobody, unless a limit is set that is meant to. */
+  #judgeDisconnect(how: string): void {
+    const { settings, quietSinceMs, time } = this.#host;
+    const { largeRequestThresholdBytes, requestThrottle } = settings.server;
+    const hasLimits = largeRequestThresholdBytes > 0 || requestThrottle.maxRequests > 0;
+    const isQuiet = this.#connectedMs >= quietSinceMs || time.nowMs > quietSinceMs + this.timeoutMs;
+    if (isQuiet && !hasLimits && !this.#isClosing && !this.#expectsClose)
+      this.#host.violated(`${this.name} ${how} on server ${this.sid}, although no fault is in effect`);
+  }
+
+  // ---- requests ---------------------------------------------------------------------------------------------
+
+  /** `onReply` is not called if the connection is lost first. */
+  send(request: Request, onReply: ((reply: Reply) => void) | null, xid: number = this.#nextXid++): void {
+    const { time, replies } = this.#host;
+    const { type, body: record, cutBytes = 0 } = request;
+    const whole = this.#frames.request(type, xid, record);
+    const frame = cutBytes > 0 ? whole.subarray(0, Math.max(8, whole.length - cutBytes)) : whole;
+    const sentMs = time.nowMs;
+    const floorZxid = replies.newestSeenZxid;
+    const pending = {
+      type,
+      sessionId: this.id,
+      record,
+      body: frame.subarray(8),
+      sentMs,
+      floorZxid,
+      xid,
+      onReply,
+    };
+    this.#expectsClose ||= request.mayDisconnect === true;
+    this.#pending.push(pending);
+    this.requestCount++;
+    replies.onSent(pending);
+    if (!this.library.pingsWhileBusy) this.#pingDueMs = sentMs + this.#readTimeoutMs / 2;
+    this.#transmit(frame);
+  }
+
+  /** Adds credentials to the present connection. Nobody waits for the reply. */
+  authenticate(credentials: string, scheme = "digest"): void {
+    this.#expectsClose ||= scheme !== "digest";
+    this.#transmit(
+      this.#frames.request(OpCode.auth, Xid.AUTH, { type: 0, scheme, auth: encodeUtf8(credentials) }),
+    );
+  }
+
+  #transmit(frame: Uint8Array): void {
+    const wire = this.#wire;
+    this.uplink.pass(() => wire?.send(frame));
+  }
+
+  // ---- what servers send ------------------------------------------------------------------------------------
+
+  /** Whole frames have arrived, or the end of the connection if `bytes` is null. */
+  receive(connection: ClientConnection, bytes: Uint8Array | null): void {
+    const arrivedMs = this.#host.time.nowMs;
+    this.downlink.pass(() => {
+      if (connection !== this.#wire?.connection) return;
+      if (bytes === null) {
+        if (this.state === "connected") this.#judgeDisconnect("is disconnected");
+        return this.#onLost();
+      }
+      this.#heardMs = arrivedMs;
+      for (const received of this.#frames.decode(bytes))
+        if (connection === this.#wire?.connection) this.#onFrame(received);
+    });
+  }
+
+  #onFrame(received: Received): void {
+    if (received.kind === "connect")
+      return this.#onConnectResponse(received.response, received.readOnlyByte === 1);
+    this.#restartReadTimeout();
+    if (received.kind === "event") {
+      this.#host.met("watch events");
+      this.#watches.onEvent(received);
+    } else if (received.xid === Xid.PING) {
+      if (this.library.takesZxidOfPings && received.zxid > this.#lastZxid) this.#lastZxid = received.zxid;
+    } else if (received.xid !== Xid.AUTH) this.#onReply(received);
+  }
+
+  #restartReadTimeout(): void {
+    // Without a read timeout, it is the application or TCP that gives up at last.
+    const limitMs = this.library.hasReadTimeout ? this.#readTimeoutMs : this.timeoutMs * 2;
+    this.#silenceEndsMs = this.#host.time.nowMs + limitMs;
+  }
+
+  #onConnectResponse({ sessionId, passwd, timeOut }: ConnectResponse, isReadOnly: boolean): void {
+    if (timeOut <= 0) {
+      this.#judgeExpiry("in a ConnectResponse");
+      this.expiredCount++;
+      this.#forgetSession();
+      return this.reconnect();
+    }
+    const { time, history } = this.#host;
+    const isSameSession = sessionId === this.id;
+    if (!isSameSession) this.#isReadOnlySession = isReadOnly;
+    this.id = sessionId;
+    this.#password = passwd ?? noPassword;
+    this.timeoutMs = timeOut;
+    this.isReadOnly = isReadOnly;
+    this.state = "connected";
+    this.#connectedMs = time.nowMs;
+    this.#pingDueMs = time.nowMs + this.#readTimeoutMs / 2;
+    this.#restartReadTimeout();
+    this.#armTimer();
+    this.#host.met(
+      isReadOnly ? "read-only connections" : isSameSession ? "sessions resumed" : "sessions begun",
+    );
+    if (isSameSession && this.reliesOnSession && history.endedSessions.has(sessionId))
+      this.#violated(`resumes session ${hex(sessionId)}, whose end is committed`, history.newestLeaderSid);
+    this.#watches.onConnected();
+    for (const request of setWatchesRequests(this.#watches, this.library, this.#lastZxid, this.#random))
+      this.send(request, null, this.library.setWatches === "special" ? Xid.SET_WATCHES : this.#nextXid++);
+    this.#listener.onConnected(isSameSession);
+  }
+
+  /** "Expired" must follow a committed end. A local session is unknown to the ensemble, and may end at any time. */
+  #judgeExpiry(how: string): void {
+    const { history, time, quietSinceMs } = this.#host;
+    this.#host.met("clients told of an expiry");
+    if (history.liveSessions.has(this.id) && this.#wasGlobal())
+      this.#violated(
+        `is told ${how} that session ${hex(this.id)} has expired, but it lives`,
+        ...this.#host.sids,
+      );
+    const silentMs = time.nowMs - this.#answeredMs;
+    if (
+      history.endedSessions.has(this.id) &&
+      this.#answeredMs >= quietSinceMs &&
+      silentMs < this.timeoutMs * 0.9
+    )
+      this.#violated(`has lost its session ${Math.round(silentMs)} ms after a reply`);
+  }
+
+  /** A local session whose upgrade is in flight is local for its client. It has no ephemeral znode that it knows of. */
+  #wasGlobal(): boolean {
+    const { settings, history } = this.#host;
+    const hasKnownEphemeral = (path: string): boolean =>
+      history.proposal(history.tree.get(path)?.czxid ?? 0n)?.isAnswered === true;
+    return (
+      !settings.server.localSessionsEnabled || history.tree.ephemeralsOf(this.id).some(hasKnownEphemeral)
+    );
+  }
+
+  #onReply(reply: Reply): void {
+    const { xid, zxid, err } = reply;
+    // As in ZooKeeper, an unknown request is answered at once. The connection then closes.
+    if (err === ErrorCode.UNIMPLEMENTED && zxid < 0n) return;
+    const request = this.#pending.shift();
+    if (request?.xid !== xid) return this.#reject(`gets the reply to xid ${xid} out of order`);
+    const { onReply } = request;
+    if (onReply !== null) {
+      if (zxid > 0n && zxid < this.#lastZxid)
+        return this.#reject(`goes back from ${hex(this.#lastZxid)} to ${hex(zxid)}`);
+      const wrong = this.#host.replies.checkReply(request, reply, this.#mustBeFresh(request));
+      if (wrong !== null) return this.#reject(wrong);
+    }
+    if (zxid > 0n) this.#lastZxid = zxid;
+    if (onReply === null) return;
+    if (err === ErrorCode.SESSIONEXPIRED) this.#judgeExpiry("by an error code");
+    if (err === 0) this.ackedCount++;
+    this.#answeredMs = request.sentMs;
+    if (zxid > 0n) this.#watches.onReply(zxid);
+    trackWatches(this.#watches, request, reply);
+    onReply(reply);
+  }
+
+  #mustBeFresh({ type }: SentRequest): boolean {
+    const isRead = znodeReadTypes.has(type) || type === OpCode.multiRead;
+    return (
+      !this.isReadOnly && (type === OpCode.sync || (isRead && this.#host.settings.server.linearizableReads))
+    );
+  }
+
+  /** Reports a wrong reply. If that is excused, the application continues as after a lost connection. */
+  #reject(text: string): void {
+    this.#violated(text);
+    this.#watches.remove(() => true);
+    this.reconnect();
+  }
+
+  #violated(text: string, ...otherSids: (bigint | null)[]): void {
+    const excuse = this.#host.lastReleaseExcuse([this.sid, ...otherSids]);
+    this.#host.violatedUnless(excuse, `${this.name} (${this.library.name}, on server ${this.sid}) ${text}`);
+  }
+}

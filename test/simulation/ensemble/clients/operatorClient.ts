@@ -1,0 +1,57 @@
+import { OpCode } from "../../../../protocol/opcodes.ts";
+import type { ReconfigRequest } from "../../../../protocol/records/client.ts";
+import type { SeededRandom } from "../../random.ts";
+import { superCredentials } from "../settings.ts";
+import type { ClientHost } from "./clientHost.ts";
+import { ClientSession, type SessionListener } from "./clientSession.ts";
+import { libraries } from "./libraries.ts";
+
+/** Requests that a leader must reject. */
+const invalidRequests: readonly Partial<ReconfigRequest>[] = [
+  { newMembers: "nonsense" },
+  { newMembers: "server.x=10.0.0.1:2888:3888" },
+  { newMembers: "server.1=10.0.0.1" },
+  { newMembers: null, leavingServers: "x" },
+  { newMembers: null, joiningServers: "server.1" },
+  { newMembers: null, joiningServers: "server.x=10.0.0.9:2888:3888;2181" },
+  { newMembers: null, joiningServers: "server.9=10.0.0.9:2888:3888" },
+  { newMembers: null, joiningServers: "server.9=10.0.0.1:2888:3888;2181" },
+  { newMembers: "server.8=10.0.0.8:2888:3888|10.0.1.8:2888:3888;2181,server.9=10.0.0.9:2888:3888;2181" },
+  { curConfigId: 12345n },
+];
+
+/** The super user, who reconfigures the ensemble through any of its servers. */
+export class OperatorClient implements SessionListener {
+  readonly session: ClientSession;
+  readonly #host: ClientHost;
+  readonly #random: SeededRandom;
+
+  constructor(host: ClientHost, random: SeededRandom) {
+    this.#host = host;
+    this.#random = random;
+    this.session = new ClientSession("operator", libraries[0], 8000, host, random, this);
+  }
+
+  onConnected(): void {
+    this.session.authenticate(superCredentials);
+  }
+
+  onDisconnected(): void {}
+
+  /** Sends the request if it is connected, sometimes after an invalid one. Returns whether it has. */
+  reconfigure(request: ReconfigRequest): boolean {
+    const { session } = this;
+    if (session.state !== "connected" || session.isReadOnly) return false;
+    if (this.#random.chance(0.3)) {
+      const body = { ...request, ...invalidRequests[this.#random.below(invalidRequests.length)] };
+      session.send({ type: OpCode.reconfig, body }, ({ err }) => {
+        if (err === 0)
+          this.#host.violated(`an invalid reconfig is accepted: ${Object.values(body).join(" ")}`);
+      });
+    }
+    session.send({ type: OpCode.reconfig, body: request }, ({ err }) => {
+      if (err === 0) this.#host.met("reconfigurations acknowledged");
+    });
+    return true;
+  }
+}

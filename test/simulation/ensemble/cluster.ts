@@ -1,0 +1,204 @@
+import { QuorumConfig } from "../../../src/core/quorum/quorumConfig.ts";
+import { SeededRandom } from "../random.ts";
+import { SimulatedDisk } from "../simulatedDisk.ts";
+import { ReleaseChanges } from "./faults/releaseChanges.ts";
+import type { Mutant } from "./mutants/mutant.ts";
+import { findSplitBrain } from "./oracles/configOracle.ts";
+import type { Verdicts } from "./oracles/verdicts.ts";
+import type { ProcessHost } from "./processHost.ts";
+import type { Release } from "./release.ts";
+import type { Settings } from "./settings.ts";
+import type { SimulatedNetwork } from "./simulatedNetwork.ts";
+import type { SimulatedProcess } from "./simulatedProcess.ts";
+import { StoredConfigs } from "./storedConfigs.ts";
+import type { VirtualTime } from "./virtualTime.ts";
+
+export interface ClusterOptions {
+  readonly sids: readonly bigint[];
+  /** The configuration of the first start. */
+  readonly config: QuorumConfig;
+  readonly settings: Settings;
+  readonly mutant: Mutant | null;
+  readonly lastRelease: Release | null;
+  /** Disks report that they have synced, and have not. */
+  readonly lyingDisks: boolean;
+  readonly slowDisks: boolean;
+}
+
+/** The servers of a run with their disks and their network, and the basic operations that faults are made of. */
+export class Cluster {
+  readonly sids: readonly bigint[];
+  readonly settings: Settings;
+  readonly time: VirtualTime;
+  readonly network: SimulatedNetwork;
+  readonly random: SeededRandom;
+  readonly verdicts: Verdicts;
+  readonly releases: ReleaseChanges;
+  readonly storedConfigs = new Map<bigint, StoredConfigs>();
+  /** Servers whose disks take forty times as long as usual. */
+  readonly slowSids = new Set<bigint>();
+  /** Number of consequences of faults that are still to come. */
+  pendingCount = 0;
+  readonly #options: ClusterOptions;
+  readonly #host: ProcessHost & Verdicts;
+  readonly #processes = new Map<bigint, SimulatedProcess>();
+  readonly #disks = new Map<bigint, SimulatedDisk>();
+  readonly #clockRates = new Map<bigint, number>();
+
+  constructor(options: ClusterOptions, host: ProcessHost & Verdicts, random: SeededRandom) {
+    this.#options = options;
+    this.#host = this.verdicts = host;
+    this.sids = options.sids;
+    this.settings = options.settings;
+    this.network = host.network;
+    this.time = host.network.time;
+    this.random = random;
+    this.releases = new ReleaseChanges(this, options.lastRelease);
+    for (const sid of this.sids) {
+      this.replaceServer(sid, options.config);
+      this.#clockRates.set(sid, 0.99 + random.next() * 0.02);
+      // What zkServer-initialize.sh leaves for a first start.
+      if (!this.settings.storage.dbAutocreate) this.disk(sid).touch("/data/initialize");
+    }
+  }
+
+  process(sid: bigint): SimulatedProcess | null {
+    return this.#processes.get(sid) ?? null;
+  }
+
+  disk(sid: bigint): SimulatedDisk {
+    return this.#disks.get(sid) ?? new SimulatedDisk();
+  }
+
+  /** The newest committed configuration on any disk, and those that were proposed after it. */
+  liveConfigs(): QuorumConfig[] {
+    const stored = [...this.storedConfigs.values()];
+    const { version } = stored.reduce((one, other) =>
+      other.committed.version > one.committed.version ? other : one,
+    ).committed;
+    return stored
+      .flatMap(({ committed, lastSeen }) => [committed, lastSeen ?? committed])
+      .filter((config) => config.version >= version);
+  }
+
+  anySid(): bigint {
+    return this.sids[this.random.below(this.sids.length)];
+  }
+
+  /** A server that leads, or any server if none does. */
+  leaderSid(): bigint {
+    for (const [sid, { core }] of this.#processes) if (core?.role.kind === "leader") return sid;
+    return this.anySid();
+  }
+
+  othersThan(...sids: bigint[]): bigint[] {
+    return this.sids.filter((sid) => !sids.includes(sid));
+  }
+
+  trace(sid: bigint, text: string): void {
+    this.#host.trace(sid, text);
+  }
+
+  /** Schedules a consequence of a fault. The run does not end before it. */
+  later(ms: number, run: () => void): void {
+    this.pendingCount++;
+    this.time.after(ms, () => {
+      this.pendingCount--;
+      run();
+    });
+  }
+
+  /** Starts the server unless it runs. */
+  restart(sid: bigint): void {
+    const configs = this.storedConfigs.get(sid);
+    if (this.#processes.has(sid) || configs === undefined) return;
+    const { settings, mutant, lyingDisks, slowDisks } = this.#options;
+    const disk = this.disk(sid);
+    const random = new SeededRandom(this.random.below(2 ** 32));
+    disk.liesAboutSyncs = lyingDisks;
+    disk.isSlow = slowDisks || this.slowSids.has(sid);
+    disk.onOperation = ({ name }) => {
+      const factor = this.slowSids.has(sid) ? 40 : 1;
+      if (name === "datasync") return this.time.sleep((0.3 + random.next() * 3) * factor);
+      if (name === "write") return this.time.sleep(random.next() * 0.3 * factor);
+      return undefined;
+    };
+    const options = { sid, configs, settings, clockRate: this.#clockRates.get(sid) ?? 1, mutant };
+    const process = this.releases.of(sid).newProcess(options, disk, this.#host, random);
+    this.#processes.set(sid, process);
+    void process.start();
+  }
+
+  kill(sid: bigint): void {
+    const process = this.#processes.get(sid);
+    if (process === undefined) return;
+    this.#processes.delete(sid);
+    process.kill(this.random.chance(0.5));
+    process.disk.onOperation = null;
+    // With forceSync=no, a write survives the process but not a power failure.
+    this.#disks.set(sid, process.disk.crash(this.random, !this.settings.storage.forceSync));
+  }
+
+  /** Kills the server, and restarts it within `msMax`. */
+  killFor(sid: bigint, msMax = 5000): void {
+    this.kill(sid);
+    this.later(this.random.below(msMax), () => this.restart(sid));
+  }
+
+  /** Gives a server that is down an empty disk. Its configuration files stay. */
+  replaceDisk(sid: bigint): void {
+    this.#disks.set(sid, new SimulatedDisk());
+  }
+
+  /** Gives a server that is down an empty disk and new configuration files. */
+  replaceServer(sid: bigint, config: QuorumConfig): void {
+    this.replaceDisk(sid);
+    this.storedConfigs.set(sid, new StoredConfigs(config, () => this.#checkConfigs()));
+  }
+
+  #checkConfigs(): void {
+    const split = findSplitBrain(this.storedConfigs);
+    if (split !== null) this.verdicts.lostData(`${split} could both acknowledge writes`);
+  }
+
+  pause(sid: bigint, ms: number): void {
+    const process = this.process(sid);
+    if (process !== null) process.pausedUntilMs = Math.max(process.pausedUntilMs, this.time.nowMs + ms);
+  }
+
+  /** Holds back what the servers `from` send to the servers `to`, for `ms`. */
+  cut(from: readonly bigint[], to: readonly bigint[], ms: number): void {
+    const links = from.flatMap((one) =>
+      to.flatMap((other) => (one === other ? [] : [[one, other] as const])),
+    );
+    for (const [one, other] of links) this.network.cut(one, other);
+    this.later(ms, () => links.forEach(([one, other]) => this.network.heal(one, other)));
+  }
+
+  /** Cuts all links between these servers and the others, for `ms`. */
+  isolate(sids: readonly bigint[], ms: number): void {
+    this.cut(sids, this.othersThan(...sids), ms);
+    this.cut(this.othersThan(...sids), sids, ms);
+  }
+}
+
+/** With groups, two of three decide. That may be servers 1 and 5, while 2, 3 and 4 do not. */
+const groupsOfFive = [
+  ["group.1", "1:2"],
+  ["group.2", "3:4"],
+  ["group.3", "5"],
+  ["weight.1", "2"],
+] as const;
+
+/** Returns the first configuration. The last `observerCount` servers observe. */
+export function firstConfig(
+  sids: readonly bigint[],
+  observerCount: number,
+  hasGroups: boolean,
+): QuorumConfig {
+  const roleOf = (index: number): string => (index >= sids.length - observerCount ? ":observer" : "");
+  return QuorumConfig.fromEntries([
+    ...sids.map((sid, index) => [`server.${sid}`, `10.0.0.${sid}:2888:3888${roleOf(index)}`] as const),
+    ...(hasGroups ? groupsOfFive : []),
+  ]);
+}

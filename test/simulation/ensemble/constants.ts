@@ -1,0 +1,72 @@
+import type { Draws } from "./draws.ts";
+
+/**
+ * Small values for the core's constants, by file below src/core and name. They make a run with a few hundred znodes take
+ * the paths that production takes with millions.
+ */
+const smallValues: Readonly<Record<string, Readonly<Record<string, readonly number[]>>>> = {
+  "server/zooKeeperServer.ts": { expiriesPerTickMax: [1] },
+  "server/pipeline/broadcast.ts": { commitsAtOnceMax: [1, 3] },
+  "server/pipeline/sessionEnds.ts": { endCostMax: [1, 10] },
+  "server/pipeline/longReads.ts": { costMax: [64], longBytesMin: [8], watchesAtOnceMax: [1, 2] },
+  "server/clients/waitingRequests.ts": { heldRequestsMax: [2], waitingRequestsMin: [3] },
+  "server/clients/memoryRoom.ts": { returningBytesMax: [30], authUnitsMax: [20], acceptedMax: [1] },
+  "server/clients/sessionLeases.ts": { heldBytesMax: [100] },
+  "server/clients/connections.ts": { closedAtOnceMax: [1] },
+  "server/upkeep/containerCleaner.ts": { lookedAtPerTick: [2], removedPerTick: [1] },
+  "throttle/outstandingRequests.ts": { ofOneConnectionMax: [2] },
+  "writes/pendingNodeTable.ts": { bucketsMin: [2] },
+  "watches/watchTables.ts": { removedAtOnceMax: [1] },
+  "storage/committedLog.ts": { commitLogCountMin: [1, 8] },
+  "storage/logWriter.ts": { blockTransactionsMax: [1, 3], dueTransactionsMin: [1], spareBlocksMax: [1] },
+  "storage/logReader.ts": { chunkBytes: [256] },
+  "storage/logReplay.ts": { largeLogBytes: [1024] },
+  "storage/readAhead.ts": { pieceBytes: [200] },
+  "storage/keepDamaged.ts": { copyPieceBytes: [1000] },
+  "storage/snappy.ts": { snappyBlockBytes: [512] },
+  "storage/snapshotWriter.ts": {
+    sliceBytes: [256],
+    sliceNodes: [3],
+    firstSliceNodes: [1],
+    writeBytesMin: [128],
+    unsyncedBytesMax: [1024],
+  },
+  "zab/learner/learner.ts": { dialsMax: [2] },
+  "zab/learner/learnerSync.ts": { waitingBytesMax: [512] },
+  "zab/observers/observerMaster.ts": { revalidationsMax: [1] },
+  "zab/observers/sessionPlaces.ts": { keptMin: [1] },
+  "zab/sync/diffPieces.ts": { diffPieceBytes: [200] },
+  "zab/sync/syncPlan.ts": { historiesBytesMax: [2000] },
+  "peer/readOnly.ts": { graceMsMin: [100] },
+  "peer/masterFinder.ts": { vainCallsMax: [1] },
+};
+
+/** Values by `<file>:<name>`. A constant that is absent keeps the value that it has in the source. */
+export type Constants = ReadonlyMap<string, number>;
+
+/**
+ * One entry for each numeric constant of each bundled copy of the core; see scripts/simulatorBundle.mjs. It is undefined
+ * where the modules are loaded one by one, as in `npm test`. All constants then keep their values.
+ */
+declare const coreConstants: { key: string; original: number; set(value: number): void }[] | undefined;
+
+export function drawConstants(draws: Draws): Constants {
+  const constants = new Map<string, number>();
+  if (typeof coreConstants === "undefined") return constants;
+  const known = new Set(coreConstants.map(({ key }) => key));
+  for (const [file, valuesByName] of Object.entries(smallValues))
+    for (const [name, values] of Object.entries(valuesByName)) {
+      const key = `${file}:${name}`;
+      if (!known.has(key))
+        throw new Error(`src/core/${file} has no numeric constant ${name}: update constants.ts`);
+      const value = draws.pick<number | null>(key, null, ...values);
+      if (value !== null) constants.set(key, value);
+    }
+  return constants;
+}
+
+/** Gives the core these values until the next call. */
+export function applyConstants(constants: Constants): void {
+  if (typeof coreConstants === "undefined") return;
+  for (const constant of coreConstants) constant.set(constants.get(constant.key) ?? constant.original);
+}

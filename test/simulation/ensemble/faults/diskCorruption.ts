@@ -1,0 +1,150 @@
+import { adler32 } from "../../../../protocol/checksums.ts";
+import { logZxid, snapshotZxid } from "../../../../src/core/storage/fileNames.ts";
+import type { StorageOptions } from "../../../../src/core/storage/storage.ts";
+import { logHeaderBytes, recordHeadBytes } from "../../../../src/core/storage/txnLogFormat.ts";
+import type { SeededRandom } from "../../random.ts";
+import type { SimulatedDisk } from "../../simulatedDisk.ts";
+
+const sectorBytes = 512;
+
+interface DataFile {
+  readonly directory: string;
+  readonly name: string;
+  readonly bytes: Uint8Array;
+}
+
+interface Corruption {
+  readonly directory: string;
+  readonly name: string;
+  readonly before: Uint8Array;
+  /** The file up to the last changed byte. Another file may have the same name later. */
+  readonly front: Uint8Array;
+}
+
+/** The corrupt bytes on one server's disk. They can be restored. */
+export class DiskCorruption {
+  readonly #random: SeededRandom;
+  readonly #folders: StorageOptions["folders"];
+  readonly #corruptions: Corruption[] = [];
+
+  constructor(random: SeededRandom, folders: StorageOptions["folders"]) {
+    this.#random = random;
+    this.#folders = folders;
+  }
+
+  get isEmpty(): boolean {
+    return this.#corruptions.length === 0;
+  }
+
+  /** Flips a bit of each snapshot. Returns whether the next start must notice that. */
+  inSnapshots(disk: SimulatedDisk): boolean {
+    const snapshots = this.#snapshots(disk);
+    for (const file of snapshots) {
+      const { length } = file.bytes;
+      this.#flip(disk, file, (length >> 2) + this.#random.below(length >> 1));
+    }
+    return snapshots.length > 0 && this.#logs(disk).some(({ bytes }) => recordStarts(bytes).length > 1);
+  }
+
+  /** Flips any bit of the newest snapshot, or of an epoch file. */
+  inOneFile(disk: SimulatedDisk, kind: "snapshot" | "epoch"): void {
+    const epochs = filesOf(disk, this.#folders.snapshots, (name) => (name.endsWith("Epoch") ? 0n : null));
+    const file = kind === "epoch" ? epochs.at(this.#random.below(2)) : this.#snapshots(disk).at(-1);
+    if (file !== undefined) this.#flip(disk, file, this.#random.below(file.bytes.length));
+  }
+
+  /**
+   * Flips a bit of a log or zeroes a sector, most often at the edges of files and records. Returns whether a torn write
+   * could have left the same bytes, so that the server cannot know what it has lost.
+   */
+  inLog(disk: SimulatedDisk): boolean {
+    const random = this.#random;
+    const logs = this.#logs(disk).filter(({ bytes }) => recordStarts(bytes).length > 1);
+    const file = logs.at(
+      random.chance(0.8) ? -1 - random.below(Math.min(3, logs.length)) : random.below(logs.length),
+    );
+    if (file === undefined) return false;
+    const starts = recordStarts(file.bytes);
+    const count = starts.length - 1;
+    const index = [0, count - 1, count - 1, random.below(count)][random.below(4)];
+    const [start, end] = [starts[index], starts[index + 1]];
+    const positions = [start + random.below(recordHeadBytes), start + random.below(end - start), end - 1];
+    const position = random.chance(0.05)
+      ? random.below(logHeaderBytes)
+      : positions[random.below(positions.length)];
+    const isSector = random.chance(0.2);
+    if (isSector) this.#zero(disk, file, position - (position % sectorBytes));
+    else this.#flip(disk, file, position);
+    const isInLength = position >= start + 8 && position < start + recordHeadBytes;
+    return file === logs.at(-1) && (isSector || isInLength || index === count - 1);
+  }
+
+  /** Restores the files that are still in their place. */
+  restore(disk: SimulatedDisk): void {
+    for (const { directory, name, before, front } of this.#corruptions.splice(0).reverse()) {
+      const now = disk.contents(directory).get(name)?.subarray(0, front.length);
+      if (now !== undefined && Buffer.compare(now, front) === 0)
+        disk.overwrite(`${directory}/${name}`, front.length - before.length, before);
+    }
+  }
+
+  #logs(disk: SimulatedDisk): DataFile[] {
+    return filesOf(disk, this.#folders.logs, logZxid);
+  }
+
+  #snapshots(disk: SimulatedDisk): DataFile[] {
+    return filesOf(disk, this.#folders.snapshots, (name) => snapshotZxid(name)?.zxid ?? null);
+  }
+
+  #flip(disk: SimulatedDisk, file: DataFile, position: number): void {
+    this.#overwrite(disk, file, position, Uint8Array.of(file.bytes[position] ^ (1 << this.#random.below(8))));
+  }
+
+  #zero(disk: SimulatedDisk, file: DataFile, position: number): void {
+    this.#overwrite(
+      disk,
+      file,
+      position,
+      new Uint8Array(Math.min(sectorBytes, file.bytes.length - position)),
+    );
+  }
+
+  #overwrite(
+    disk: SimulatedDisk,
+    { directory, name, bytes }: DataFile,
+    position: number,
+    after: Uint8Array,
+  ): void {
+    const front = new Uint8Array(bytes.subarray(0, position + after.length));
+    const before = front.slice(position);
+    front.set(after, position);
+    disk.overwrite(`${directory}/${name}`, position, after);
+    this.#corruptions.push({ directory, name, before, front });
+  }
+}
+
+/** Returns the files that have a zxid and are not empty, oldest first. */
+function filesOf(
+  disk: SimulatedDisk,
+  directory: string,
+  zxidOf: (name: string) => bigint | null,
+): DataFile[] {
+  return [...disk.contents(directory)]
+    .filter(([name, { length }]) => zxidOf(name) !== null && length > 0)
+    .sort(([one], [other]) => Number((zxidOf(one) ?? 0n) - (zxidOf(other) ?? 0n)))
+    .map(([name, bytes]) => ({ directory, name, bytes }));
+}
+
+/** Returns the offset of each valid record of a log, and then the end of the last one. */
+function recordStarts(log: Uint8Array): number[] {
+  const view = new DataView(log.buffer, log.byteOffset, log.length);
+  const starts = [logHeaderBytes];
+  for (let at = logHeaderBytes; at + recordHeadBytes <= log.length; starts.push(at)) {
+    const bodyAt = at + recordHeadBytes;
+    const bodyEnd = bodyAt + view.getUint32(at + 8);
+    const isWhole = bodyEnd > bodyAt && bodyEnd < log.length && log[bodyEnd] !== 0;
+    if (!isWhole || adler32(log, bodyAt, bodyEnd) !== view.getUint32(at + 4)) break;
+    at = bodyEnd + 1;
+  }
+  return starts;
+}

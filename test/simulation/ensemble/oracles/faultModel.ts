@@ -1,0 +1,41 @@
+import type { Cluster } from "../cluster.ts";
+
+/**
+ * Keeps track of what injected faults have taken from each server. Faults are injected without regard to the state of the
+ * ensemble, so this decides whether a loss of data or availability is the server's fault.
+ */
+export class FaultModel {
+  /** Servers that have lost data and can know it: their disk is empty or corrupt, or their tree fails its digest. */
+  readonly #withoutData = new Set<bigint>();
+  /** Servers whose newest log is corrupt in a way that a torn write could have left, too. */
+  readonly #silentlyTruncated = new Set<bigint>();
+  readonly #cluster: Cluster;
+
+  constructor(cluster: Cluster) {
+    this.#cluster = cluster;
+  }
+
+  onDataLost(sid: bigint): void {
+    this.#withoutData.add(sid);
+  }
+
+  onSilentTruncation(sid: bigint): void {
+    this.#silentlyTruncated.add(sid);
+  }
+
+  /** The server has the data of an established leader. */
+  onSynchronized(sid: bigint): void {
+    this.#withoutData.delete(sid);
+    this.#silentlyTruncated.delete(sid);
+  }
+
+  /** Returns why the ensemble cannot keep its guarantees now; null if it must. */
+  excuse(): string | null {
+    const cluster = this.#cluster;
+    if (this.#silentlyTruncated.size > 0) return "corruption that looks like a torn write";
+    const intact = new Set(cluster.othersThan(...this.#withoutData));
+    if (cluster.liveConfigs().some((config) => !config.containsQuorum(intact)))
+      return "no quorum has kept its data";
+    return null;
+  }
+}

@@ -1,0 +1,175 @@
+import { EventType, Perms } from "../../../../protocol/flags.ts";
+import type { ACL } from "../../../../protocol/records/client.ts";
+
+/** A znode as it was from `zxid` until its next version. */
+export interface Znode {
+  readonly kind: "persistent" | "ephemeral" | "container" | "ttl";
+  readonly data: Uint8Array | null;
+  readonly acl: readonly ACL[];
+  readonly owner: bigint;
+  readonly czxid: bigint;
+  readonly mzxid: bigint;
+  readonly pzxid: bigint;
+  readonly version: number;
+  readonly aversion: number;
+  readonly numChildren: number;
+  /** Number of children ever created, which is the next sequence number. */
+  readonly createdChildren: number;
+}
+
+/** A change that watches report. */
+export interface TreeEvent {
+  readonly zxid: bigint;
+  readonly type: EventType;
+  readonly path: string;
+  /** False if some clients may not read the znode. They get no event. */
+  readonly isPublic: boolean;
+}
+
+interface Version {
+  readonly zxid: bigint;
+  readonly znode: Znode | null;
+}
+
+const openAcl: readonly ACL[] = [{ perms: Perms.ALL, id: { scheme: "world", id: "anyone" } }];
+
+/**
+ * The tree that the committed requests describe, at every zxid. It shares no code with the server's tree, and the oracles
+ * compare replies and events with it.
+ */
+export class ReferenceTree {
+  /** In commit order. */
+  readonly events: TreeEvent[] = [];
+  readonly #versions = new Map<string, Version[]>();
+  /** The path of each version, in the order of the changes. */
+  readonly #changed: string[] = [];
+  readonly #ephemerals = new Map<bigint, Set<string>>();
+
+  constructor() {
+    for (const path of ["/", "/zookeeper", "/zookeeper/quota", "/zookeeper/config"])
+      this.#put(path, 0n, newZnode("persistent", null, openAcl, 0n, 0n));
+  }
+
+  /** Returns the znode after transaction `zxid`, by default the newest. Null if it does not exist then. */
+  get(path: string, zxid: bigint | null = null): Znode | null {
+    const versions = this.#versions.get(path) ?? [];
+    for (let i = versions.length - 1; i >= 0; i--)
+      if (zxid === null || versions[i].zxid <= zxid) return versions[i].znode;
+    return null;
+  }
+
+  /** The paths that exist after transaction `zxid`, by default the newest. */
+  paths(zxid: bigint | null = null): string[] {
+    return [...this.#versions.keys()].filter((path) => this.get(path, zxid) !== null);
+  }
+
+  /** The paths of the ephemeral znodes that the session has after transaction `zxid`, by default the newest. */
+  ephemeralsOf(sessionId: bigint, zxid: bigint | null = null): string[] {
+    return [...(this.#ephemerals.get(sessionId) ?? [])].filter(
+      (path) => this.get(path, zxid)?.owner === sessionId,
+    );
+  }
+
+  /** Whether the znode has ever had an ACL that keeps some clients from reading it. */
+  hasBeenPrivate(path: string): boolean {
+    return (this.#versions.get(path) ?? []).some(
+      ({ znode }) => znode !== null && !worldMay(znode, Perms.READ),
+    );
+  }
+
+  /** Returns the index of the first event after `zxid`. */
+  firstEventAfter(zxid: bigint): number {
+    let index = this.events.length;
+    while (index > 0 && this.events[index - 1].zxid > zxid) index--;
+    return index;
+  }
+
+  create(path: string, zxid: bigint, znode: Znode): void {
+    this.#put(path, zxid, znode);
+    if (znode.kind === "ephemeral")
+      this.#ephemerals.set(znode.owner, (this.#ephemerals.get(znode.owner) ?? new Set<string>()).add(path));
+    this.#emit(zxid, EventType.NodeCreated, path, znode);
+    this.#changeParent(path, zxid, 1);
+  }
+
+  delete(path: string, zxid: bigint): void {
+    const znode = this.get(path);
+    if (znode === null) return;
+    this.#put(path, zxid, null);
+    this.#emit(zxid, EventType.NodeDeleted, path, znode);
+    this.#changeParent(path, zxid, -1);
+  }
+
+  setData(path: string, zxid: bigint, data: Uint8Array | null): void {
+    const znode = this.get(path);
+    if (znode === null) return;
+    this.#put(path, zxid, { ...znode, data, mzxid: zxid, version: znode.version + 1 });
+    this.#emit(zxid, EventType.NodeDataChanged, path, znode);
+  }
+
+  setAcl(path: string, zxid: bigint, acl: readonly ACL[]): void {
+    const znode = this.get(path);
+    if (znode !== null) this.#put(path, zxid, { ...znode, acl, aversion: znode.aversion + 1 });
+  }
+
+  /** Undoes the changes of the newest transaction, because a later operation of its multi has failed. */
+  rollBack(zxid: bigint): void {
+    this.events.length = this.firstEventAfter(zxid - 1n);
+    for (let path = this.#changed.at(-1); path !== undefined; path = this.#changed.at(-1)) {
+      const versions = this.#versions.get(path);
+      if (versions?.at(-1)?.zxid !== zxid) return;
+      versions.pop();
+      this.#changed.pop();
+    }
+  }
+
+  #changeParent(path: string, zxid: bigint, by: 1 | -1): void {
+    const parentPath = parentOf(path);
+    const parent = this.get(parentPath);
+    if (parent === null) return;
+    const createdChildren = parent.createdChildren + (by > 0 ? 1 : 0);
+    this.#put(parentPath, zxid, {
+      ...parent,
+      pzxid: zxid,
+      numChildren: parent.numChildren + by,
+      createdChildren,
+    });
+    this.#emit(zxid, EventType.NodeChildrenChanged, parentPath, parent);
+  }
+
+  #put(path: string, zxid: bigint, znode: Znode | null): void {
+    const versions = this.#versions.get(path) ?? [];
+    this.#versions.set(path, versions);
+    versions.push({ zxid, znode });
+    this.#changed.push(path);
+  }
+
+  #emit(zxid: bigint, type: EventType, path: string, znode: Znode): void {
+    this.events.push({ zxid, type, path, isPublic: worldMay(znode, Perms.READ) });
+  }
+}
+
+export function newZnode(
+  kind: Znode["kind"],
+  data: Uint8Array | null,
+  acl: readonly ACL[],
+  owner: bigint,
+  zxid: bigint,
+): Znode {
+  const counters = { version: 0, aversion: 0, numChildren: 0, createdChildren: 0 };
+  return { kind, data, acl, owner, czxid: zxid, mzxid: zxid, pzxid: zxid, ...counters };
+}
+
+export function parentOf(path: string): string {
+  return path.slice(0, Math.max(1, path.lastIndexOf("/")));
+}
+
+/** Whether the ACL grants one of these permissions to everybody. */
+export function worldMay({ acl }: Znode, perms: number): boolean {
+  return acl.some((entry) => entry.id.scheme === "world" && (entry.perms & perms) !== 0);
+}
+
+/** Whether servers change the znode without a transaction, so that the reference does not know its data and stat. */
+export function isServerOwned(path: string): boolean {
+  return path === "/" || path === "" || path.startsWith("/zookeeper");
+}

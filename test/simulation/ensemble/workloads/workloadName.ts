@@ -1,0 +1,11 @@
+export type WorkloadName =
+  | "children"
+  | "containers"
+  | "counter"
+  | "lock"
+  | "logins"
+  | "persistentWatches"
+  | "randomRequests"
+  | "sequence"
+  | "transfers"
+  | "ttl";
