@@ -86,6 +86,18 @@ describe("session resumption on a leader", () => {
     expect([client.connected().timeOut, results]).to.deep.equal([0, [false]]);
   });
 
+  it("waits for a closeSession that is queued behind those of other sessions", () => {
+    const leader = new LeaderHarness({ maxClientCnxns: 0 });
+    const ids = Array.from({ length: 200 }, () => leader.session({ timeOut: 4000 }).sessionId);
+    leader.advance(8000);
+    expect(leader.server.outstandingProposals).to.be.below(ids.length);
+    const results = leader.revalidate(follower, ids[ids.length - 1]);
+    leader.confirm();
+    expect(results).to.deep.equal([]);
+    leader.settle();
+    expect(results).to.deep.equal([false]);
+  });
+
   it("responds to a learner only after the session's earlier writes are committed", () => {
     const leader = new LeaderHarness();
     const client = leader.session();
