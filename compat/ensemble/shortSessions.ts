@@ -12,6 +12,8 @@ export interface SessionsReport {
 
 const pingType = 11;
 const pingXid = -2;
+/** For a second session on each port, which owns an ephemeral znode and so needs a lease. */
+const holderTimeoutMs = 4000;
 const [timeoutMs, ...ports] = process.argv.slice(2).map(Number);
 let lost: string[] = [];
 let longestMs = 0;
@@ -34,10 +36,12 @@ async function keepAlive(client: RawClient, port: number): Promise<void> {
 for (const port of ports) {
   const client = await RawClient.open(port);
   if (!(await client.connect(timeoutMs))) throw new Error(`no session on port ${port}`);
-  // An ephemeral znode makes the session depend on its lease.
-  const znode = createBody(`/session-${client.sessionId}`, Buffer.alloc(0), CreateMode.EPHEMERAL);
-  await client.ask(1, OpCode.create, znode);
   void keepAlive(client, port);
+  const holder = await RawClient.open(port);
+  if (!(await holder.connect(holderTimeoutMs))) throw new Error(`no session on port ${port}`);
+  const znode = createBody(`/holder-${holder.sessionId}`, Buffer.alloc(0), CreateMode.EPHEMERAL);
+  await holder.ask(1, OpCode.create, znode);
+  void keepAlive(holder, port);
 }
 process.on("message", () => {
   const report: SessionsReport = { lost, longestMs };
