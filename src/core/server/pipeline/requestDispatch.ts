@@ -8,6 +8,7 @@ import { beginReply, endReply, frameLengthBytes, replyHeaderBytes } from "../cli
 import { Slab } from "../../copyBytes.ts";
 import { AuthRequests } from "./authRequests.ts";
 import { HeldRequest, type ClientConnection } from "../clients/clientConnection.ts";
+import { heldRequestsMax } from "../clients/waitingRequests.ts";
 import type { ServedClients } from "../clients/servedClients.ts";
 import type { FreshReads } from "./freshReads.ts";
 import type { LocalSessionRequests } from "./localSessionRequests.ts";
@@ -69,7 +70,11 @@ export class RequestDispatch {
     const largeBytes = largeRequests.admit(reader.remaining);
     if (largeBytes === null) return this.tooManyLarge(connection);
     if (outstanding.received(connection, xid, reader.remaining)) connections.pause(connection);
-    if (queue.active) return queue.add(connection, this.#hold(xid, type, reader, bytes, end, largeBytes));
+    if (queue.active) {
+      // Queued reads may all be answered in one turn. Each reply resumes the connection.
+      if (connection.outstandingCount >= heldRequestsMax) connections.pause(connection);
+      return queue.add(connection, this.#hold(xid, type, reader, bytes, end, largeBytes));
+    }
     outstanding.inProcess++;
     account.received(false);
     if (this.#goesToWrites(connection, type))

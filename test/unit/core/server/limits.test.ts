@@ -210,6 +210,16 @@ describe("ZooKeeperServer: limits", () => {
       expect(client.takeReply(xid).err).to.equal(ErrorCode.INVALIDACL);
     });
 
+    it("stops reading from a connection that has 50 requests in the queue", () => {
+      const harness = throttled({ maxRequests: 1 });
+      const client = harness.session();
+      client.send(OpCode.create, createOf("/busy"));
+      for (let i = 0; i < 49; i++) client.send(OpCode.getData, { path: "/busy", watch: false });
+      expect(client.connection.paused).to.equal(true);
+      harness.settle();
+      expect([client.take().length, client.connection.paused]).to.deep.equal([50, false]);
+    });
+
     it("drops the waiting requests of a closed connection", () => {
       const harness = throttled();
       const [gone, other] = [harness.session(), harness.session()];
