@@ -199,7 +199,13 @@ export class EnsembleRun implements ProcessHost, ClientHost, WorkloadHost {
       settledSinceMs = this.#isSettled() ? Math.min(settledSinceMs, this.time.nowMs) : Infinity;
       return this.time.nowMs >= settledSinceMs + stableMs;
     };
-    await this.#until(isStable, 10_000 + 4 * initLimit * tickTimeMs + stableMs);
+    const limitMs = 10_000 + 4 * initLimit * tickTimeMs + stableMs;
+    await this.#until(isStable, limitMs);
+    // With a small queue for learners, the writes during a snapshot transfer may overflow it every time.
+    if (!isStable() && this.settings.bounds.dataBytesMax > 0) {
+      for (const client of this.#clients) client.idle(limitMs);
+      await this.#until(isStable, limitMs);
+    }
     if (!this.#isOver && !isStable()) this.lostData("the ensemble does not recover after the faults");
   }
 
@@ -223,7 +229,8 @@ export class EnsembleRun implements ProcessHost, ClientHost, WorkloadHost {
     for (const client of this.#clients) client.finish();
     const isFinished = (): boolean => this.#clients.every((client) => client.isFinished);
     await this.#until(isFinished, 20_000 + maxSessionTimeoutMs * 8);
-    if (!this.#isOver && !isFinished()) this.lostData("a client is not served after the faults");
+    const unserved = this.#clients.find((client) => !client.isFinished);
+    if (unserved !== undefined) this.lostData(`client ${unserved.name} is not served after the faults`);
     const timeoutMs = Math.max(...this.#sessions.map((session) => session.timeoutMs));
     for (const session of this.#sessions) session.stop(this.#random.chance(0.5));
     await this.#until(() => false, timeoutMs + Math.max(sessionlessCnxnTimeoutMs * 2, 4000) + 4 * tickTimeMs);

@@ -57,8 +57,12 @@ export function storyOf({ options, result }: Shrunk): string {
   const { seconds = 30, clients = 4, without = new Set() } = options;
   return [
     `seed ${options.seed}, ${seconds} seconds, ${clients} clients, without ${without.size} of its faults:`,
-    `unusual settings: ${[...result.settings].map(([name, value]) => `${name}=${String(value)}`).join(", ") || "none"}`,
+    describeSettings(result),
     ...told.slice(Math.max(0, endAt - 80), endAt),
     ...result.violations,
   ].join("\n");
+}
+
+export function describeSettings({ settings }: RunResult): string {
+  return `unusual settings: ${[...settings].map(([name, value]) => `${name}=${String(value)}`).join(", ") || "none"}`;
 }

@@ -13,7 +13,7 @@ import { loadLastRelease } from "./lastRelease.ts";
 import { mutants } from "./mutants/mutants.ts";
 import { reuseMemories } from "./reusedMemory.ts";
 import { RunTotals } from "./runTotals.ts";
-import { shrink, storyOf } from "./shrink.ts";
+import { describeSettings, shrink, storyOf } from "./shrink.ts";
 import { Swarm } from "./swarm.ts";
 
 const canary = "a leader commits without a majority";
@@ -57,7 +57,7 @@ for (let i = 0; i < countMax && Date.now() < endMs && (failed === 0 || values["k
   totals.add(result);
   if (result.violations.length === 0) passed++;
   else failed++;
-  if (values.trace) process.stdout.write(`${result.trace.join("\n")}\n`);
+  if (values.trace) process.stdout.write(`${describeSettings(result)}\n${result.trace.join("\n")}\n`);
   if (result.violations.length === 0) continue;
   if (!values["keep-going"]) process.stdout.write(`${storyOf(await shrink(options, result))}\n`);
   process.stdout.write(`seed ${seed} fails: ${result.violations[0]}\n`);

@@ -699,7 +699,8 @@ export class SimulatedProcess
     this.#dirtyClients.add(connection);
   }
 
-  close(connection: ClientConnection): void {
+  close(connection: ClientConnection, reason: string): void {
+    this.#host.trace(this.sid, `disconnects session ${connection.sessionId.toString(16)}: ${reason}`);
     if (connection.out.length > 0) this.#host.toClient(connection, pooledCopy(taken(connection.out)));
     this.#dirtyClients.delete(connection);
     this.#host.clientClosed(connection);

@@ -109,8 +109,9 @@ export class ClientSession {
     return this.#wire?.process ?? null;
   }
 
+  /** Number of the application's requests in flight. */
   get pendingCount(): number {
-    return this.#pending.length;
+    return this.#pending.filter(({ onReply }) => onReply !== null).length;
   }
 
   get isPaused(): boolean {
@@ -263,7 +264,7 @@ export class ClientSession {
     const { settings, quietSinceMs, time } = this.#host;
     const { largeRequestThresholdBytes, requestThrottle } = settings.server;
     const hasLimits = largeRequestThresholdBytes > 0 || requestThrottle.maxRequests > 0;
-    const isQuiet = this.#connectedMs >= quietSinceMs || time.nowMs > quietSinceMs + this.timeoutMs;
+    const isQuiet = this.#connectedMs >= quietSinceMs || time.nowMs > quietSinceMs + 2 * this.timeoutMs;
     if (isQuiet && !hasLimits && !this.#isClosing && !this.#expectsClose)
       this.#host.violated(`${this.name} ${how} on server ${this.sid}, although no fault is in effect`);
   }
@@ -363,6 +364,7 @@ export class ClientSession {
     this.#pingDueMs = time.nowMs + this.#readTimeoutMs / 2;
     this.#restartReadTimeout();
     this.#armTimer();
+    this.#host.trace(0n, `client ${this.name} has session ${sessionId.toString(16)} on server ${this.sid}`);
     this.#host.met(
       isReadOnly ? "read-only connections" : isSameSession ? "sessions resumed" : "sessions begun",
     );

@@ -15,7 +15,7 @@ const invalidRequests: readonly Partial<ReconfigRequest>[] = [
   { newMembers: null, joiningServers: "server.1" },
   { newMembers: null, joiningServers: "server.x=10.0.0.9:2888:3888;2181" },
   { newMembers: null, joiningServers: "server.9=10.0.0.9:2888:3888" },
-  { newMembers: null, joiningServers: "server.9=10.0.0.1:2888:3888;2181" },
+  { newMembers: null, joiningServers: "server.8=10.0.0.9:2888:3888;2181,server.9=10.0.0.9:2888:3888;2181" },
   { newMembers: "server.8=10.0.0.8:2888:3888|10.0.1.8:2888:3888;2181,server.9=10.0.0.9:2888:3888;2181" },
   { curConfigId: 12345n },
 ];

@@ -43,7 +43,9 @@ export class DiskCorruption {
       const { length } = file.bytes;
       this.#flip(disk, file, (length >> 2) + this.#random.below(length >> 1));
     }
-    return snapshots.length > 0 && this.#logs(disk).some(({ bytes }) => recordStarts(bytes).length > 1);
+    // Compressed data has bits without effect.
+    const isPlain = snapshots.length > 0 && snapshots.every(({ name }) => snapshotZxid(name)?.compression === "none");
+    return isPlain && this.#logs(disk).some(({ bytes }) => recordStarts(bytes).length > 1);
   }
 
   /** Flips any bit of the newest snapshot, or of an epoch file. */

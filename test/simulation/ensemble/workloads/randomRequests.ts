@@ -134,16 +134,14 @@ class RandomRequests {
 
   #multi(): Request {
     const isRead = this.#random.chance(0.25);
+    const isMixed = this.#random.chance(0.02);
     const ops = Array.from({ length: this.#random.below(4) }, () =>
-      isRead !== this.#random.chance(0.01)
-        ? {
-            type: this.#oneOf([OpCode.getData, OpCode.getChildren]),
-            body: { path: this.#path(), watch: false },
-          }
+      (isMixed ? this.#random.chance(0.5) : isRead)
+        ? { type: this.#oneOf([OpCode.getData, OpCode.getChildren]), body: { path: this.#path(), watch: false } }
         : this.#write(true),
     );
     const body = ops.map(({ type, body: record }) => ({ type, record }));
-    return { type: isRead ? OpCode.multiRead : OpCode.multi, body, mayDisconnect: true } as Request;
+    return { type: isRead ? OpCode.multiRead : OpCode.multi, body, mayDisconnect: isMixed } as Request;
   }
 
   #read(): Request {
