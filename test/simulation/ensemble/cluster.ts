@@ -4,7 +4,7 @@ import { SimulatedDisk } from "../simulatedDisk.ts";
 import { ReleaseChanges } from "./faults/releaseChanges.ts";
 import type { Mutant } from "./mutants/mutant.ts";
 import { findSplitBrain } from "./oracles/configOracle.ts";
-import type { Verdicts } from "./oracles/verdicts.ts";
+import { hex, type Verdicts } from "./oracles/verdicts.ts";
 import type { ProcessHost } from "./processHost.ts";
 import type { Release } from "./release.ts";
 import type { Settings } from "./settings.ts";
@@ -43,6 +43,8 @@ export class Cluster {
   readonly #host: ProcessHost & Verdicts;
   readonly #processes = new Map<bigint, SimulatedProcess>();
   readonly #disks = new Map<bigint, SimulatedDisk>();
+  /** The versions of the configurations that a leader has put in force. */
+  readonly #decidedVersions = new Set<bigint>();
   readonly #clockRates = new Map<bigint, number>();
 
   constructor(options: ClusterOptions, host: ProcessHost & Verdicts, random: SeededRandom) {
@@ -153,12 +155,17 @@ export class Cluster {
   /** Gives a server that is down an empty disk and new configuration files. */
   replaceServer(sid: bigint, config: QuorumConfig): void {
     this.replaceDisk(sid);
-    this.storedConfigs.set(sid, new StoredConfigs(config, () => this.#checkConfigs()));
+    this.storedConfigs.set(sid, new StoredConfigs(config, () => this.#checkConfigs(sid)));
   }
 
-  #checkConfigs(): void {
+  /** The server has stored a configuration as committed. */
+  #checkConfigs(sid: bigint): void {
+    const version = this.storedConfigs.get(sid)?.committed.version ?? 0n;
+    if ((this.process(sid)?.peer?.leader ?? null) !== null) this.#decidedVersions.add(version);
     const split = findSplitBrain(this.storedConfigs);
-    if (split !== null) this.verdicts.lostData(`${split} could both acknowledge writes`);
+    if (split !== null) this.verdicts.lostData(`${split} could both acknowledge writes`, true);
+    else if (!this.#decidedVersions.has(version))
+      this.verdicts.lostData(`server ${sid} activates configuration ${hex(version)}, which no leader has committed`, true);
   }
 
   pause(sid: bigint, ms: number): void {

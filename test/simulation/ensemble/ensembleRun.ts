@@ -43,7 +43,7 @@ export class EnsembleRun implements ProcessHost, ClientHost, WorkloadHost {
   readonly sids: readonly bigint[];
   readonly history: History;
   readonly replies: ReplyOracle;
-  readonly boundsCheck = new BoundsCheck((text) => this.violated(text));
+  readonly boundsCheck = new BoundsCheck((text, sid) => this.violatedUnless(this.lastReleaseExcuse([sid]), text));
   quietSinceMs = Infinity;
   readonly #options: RunOptions;
   readonly #draws: Draws;
@@ -362,9 +362,11 @@ export class EnsembleRun implements ProcessHost, ClientHost, WorkloadHost {
     this.met(`outside the fault model: ${excuse}`);
   }
 
-  lostData(text: string): void {
+  lostData(text: string, isKnownInLastRelease = false): void {
     if (this.#isOver) return;
-    const excuse = this.#model.excuse();
+    // The last release lets a server vote or lead that has lost data.
+    const suspects = isKnownInLastRelease ? this.sids : this.#model.sidsWithoutData;
+    const excuse = this.#model.excuse() ?? this.lastReleaseExcuse(suspects);
     this.violatedUnless(excuse, text);
     this.#excuse = excuse;
   }

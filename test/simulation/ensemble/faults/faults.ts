@@ -365,6 +365,12 @@ export class Faults {
       failDisk: (sid) =>
         this.#failDisk(sid, random.chance(0.5) ? ["write", "datasync"] : ["rename", "remove"], "EIO"),
       resyncAny: () => cluster.process(cluster.anySid())?.dropConnections(),
+      resyncWithoutQuorum: () => {
+        // Whatever is proposed stays uncommitted while one learner synchronizes.
+        const learner = cluster.anySid();
+        cluster.cut(cluster.othersThan(learner), [cluster.leaderSid()], this.#durationMs() / 2);
+        cluster.process(learner)?.dropConnections();
+      },
       reconfigure: () => this.inject("replaceMembers"),
       moveClients: () => this.inject("moveClients"),
       lowMemory: () => this.inject("lowMemory"),

@@ -53,9 +53,9 @@ export function boundsOf(draws: Draws, servers: number): Bounds {
 export class BoundsCheck {
   /** The highest share of each bound that was seen. */
   readonly highest = new Map<string, number>();
-  readonly #violated: (text: string) => void;
+  readonly #violated: (text: string, sid: bigint) => void;
 
-  constructor(violated: (text: string) => void) {
+  constructor(violated: (text: string, sid: bigint) => void) {
     this.#violated = violated;
   }
 
@@ -63,6 +63,6 @@ export class BoundsCheck {
     const share = value / max;
     if (share <= (this.highest.get(what) ?? 0)) return;
     this.highest.set(what, share);
-    if (share > 1) this.#violated(`server ${sid} keeps ${value} ${what}; ${max} are the most`);
+    if (share > 1) this.#violated(`server ${sid} keeps ${value} ${what}; ${max} are the most`, sid);
   }
 }

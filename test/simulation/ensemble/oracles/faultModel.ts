@@ -15,6 +15,10 @@ export class FaultModel {
     this.#cluster = cluster;
   }
 
+  get sidsWithoutData(): bigint[] {
+    return [...this.#withoutData];
+  }
+
   onDataLost(sid: bigint): void {
     this.#withoutData.add(sid);
   }

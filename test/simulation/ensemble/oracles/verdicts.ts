@@ -9,9 +9,9 @@ export interface Verdicts {
   violatedUnless(excuse: string | null, text: string): void;
   /**
    * Committed data or availability is lost. The run ends. It fails unless the servers have lost more data to injected
-   * faults than the fault model allows.
+   * faults than the fault model allows. `isKnownInLastRelease`: a server of the last release excuses it, too.
    */
-  lostData(text: string): void;
+  lostData(text: string, isKnownInLastRelease?: boolean): void;
   /** Counts a case that a check is about. A check whose case never occurs proves nothing. */
   met(what: string): void;
 }

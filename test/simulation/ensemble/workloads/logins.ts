@@ -29,7 +29,8 @@ export function logins(host: WorkloadHost): Workload {
       const body = { path: `/of-${owner}`, data: null, version: -1 };
       const { err } = yield { type: OpCode.setData, body, whenSent };
       if (err !== (mayWrite ? 0 : ErrorCode.NOAUTH))
-        host.violated(
+        host.violatedUnless(
+          host.settings.server.requestThrottle.maxRequests > 0 ? host.lastReleaseExcuse([user.session.sid]) : null,
           `${user.name} writes ${mayWrite ? "with" : "without"} the login of ${owner}, and gets ${err}`,
         );
       host.met(mayWrite ? "writes with a login" : "writes refused without a login");
