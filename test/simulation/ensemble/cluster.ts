@@ -165,7 +165,10 @@ export class Cluster {
     const split = findSplitBrain(this.storedConfigs);
     if (split !== null) this.verdicts.lostData(`${split} could both acknowledge writes`, true);
     else if (!this.#decidedVersions.has(version))
-      this.verdicts.lostData(`server ${sid} activates configuration ${hex(version)}, which no leader has committed`, true);
+      this.verdicts.lostData(
+        `server ${sid} activates configuration ${hex(version)}, which no leader has committed`,
+        true,
+      );
   }
 
   pause(sid: bigint, ms: number): void {

@@ -43,7 +43,9 @@ export class EnsembleRun implements ProcessHost, ClientHost, WorkloadHost {
   readonly sids: readonly bigint[];
   readonly history: History;
   readonly replies: ReplyOracle;
-  readonly boundsCheck = new BoundsCheck((text, sid) => this.violatedUnless(this.lastReleaseExcuse([sid]), text));
+  readonly boundsCheck = new BoundsCheck((text, sid) =>
+    this.violatedUnless(this.lastReleaseExcuse([sid]), text),
+  );
   quietSinceMs = Infinity;
   readonly #options: RunOptions;
   readonly #draws: Draws;

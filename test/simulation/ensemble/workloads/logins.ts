@@ -30,7 +30,9 @@ export function logins(host: WorkloadHost): Workload {
       const { err } = yield { type: OpCode.setData, body, whenSent };
       if (err !== (mayWrite ? 0 : ErrorCode.NOAUTH))
         host.violatedUnless(
-          host.settings.server.requestThrottle.maxRequests > 0 ? host.lastReleaseExcuse([user.session.sid]) : null,
+          host.settings.server.requestThrottle.maxRequests > 0
+            ? host.lastReleaseExcuse([user.session.sid])
+            : null,
           `${user.name} writes ${mayWrite ? "with" : "without"} the login of ${owner}, and gets ${err}`,
         );
       host.met(mayWrite ? "writes with a login" : "writes refused without a login");
