@@ -38,11 +38,11 @@ beside() {
   wanted fuzz && part npm run --silent fuzz -- --frames "$(share 10000000)"
   wanted disk && part env SEEDS="$(share 300)" npm test --silent -- test/simulation/disk.test.ts --timeout 1800000
   wanted simulate && part npm run --silent simulate -- --count "$(share 2000)"
-  # One in eight of these decides by groups and weights.
   wanted simulate && part npm run --silent simulate -- --servers 5 --count "$(share 800)"
   wanted simulate && part npm run --silent simulate -- --mixed --count "$(share 600)"
   wanted simulate && part env SEEDS="$(share 400)" npm test --silent -- test/client-library/recipesUnderFaults.test.ts
-  wanted simulate && part npm run --silent simulate:mutants -- --seeds 200
+  wanted simulate && part npm run --silent simulate:mutants
+  wanted simulate && part npm run --silent simulate:coverage
   wanted mutants && part npm run --silent compat:mutants
   if wanted difference; then
     for seed in ${DIFF_SEEDS:-1 2 3 $RANDOM$RANDOM}; do

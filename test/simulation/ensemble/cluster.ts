@@ -45,6 +45,8 @@ export class Cluster {
   readonly #disks = new Map<bigint, SimulatedDisk>();
   /** The versions of the configurations that a leader has put in force. */
   readonly #decidedVersions = new Set<bigint>();
+  /** New servers with the ID of an earlier one. They are empty, so their votes do not count until they have joined. */
+  readonly #replacedSids = new Set<bigint>();
   readonly #clockRates = new Map<bigint, number>();
 
   constructor(options: ClusterOptions, host: ProcessHost & Verdicts, random: SeededRandom) {
@@ -155,6 +157,7 @@ export class Cluster {
   /** Gives a server that is down an empty disk and new configuration files. */
   replaceServer(sid: bigint, config: QuorumConfig): void {
     this.replaceDisk(sid);
+    if (this.storedConfigs.has(sid)) this.#replacedSids.add(sid);
     this.storedConfigs.set(sid, new StoredConfigs(config, () => this.#checkConfigs(sid)));
   }
 
@@ -162,7 +165,8 @@ export class Cluster {
   #checkConfigs(sid: bigint): void {
     const version = this.storedConfigs.get(sid)?.committed.version ?? 0n;
     if ((this.process(sid)?.peer?.leader ?? null) !== null) this.#decidedVersions.add(version);
-    const split = findSplitBrain(this.storedConfigs);
+    this.#replacedSids.delete(sid);
+    const split = findSplitBrain(new Map([...this.storedConfigs].filter(([each]) => !this.#replacedSids.has(each))));
     if (split !== null) this.verdicts.lostData(`${split} could both acknowledge writes`, true);
     else if (!this.#decidedVersions.has(version))
       this.verdicts.lostData(

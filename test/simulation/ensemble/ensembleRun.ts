@@ -271,8 +271,11 @@ export class EnsembleRun implements ProcessHost, ClientHost, WorkloadHost {
         isAnswered: false,
       });
     },
-    onApplied: (sid, { zxid, data }, isCommitted) => {
+    onApplied: (sid, { zxid, data }, previousZxid, isCommitted) => {
       this.history.onApplied(sid, zxid, data);
+      // Only digests reveal a hole before a log of the last release.
+      const mayHaveHoles = this.#dataFaults.hasCorrupted && (this.#options.lastRelease ?? null) !== null;
+      if (previousZxid !== null && !mayHaveHoles) this.history.checkSuccession(sid, previousZxid, zxid);
       if (isCommitted) this.history.commit(sid, zxid);
     },
     onDigestMismatch: (sid, message) => {

@@ -32,8 +32,11 @@ export interface ProcessObserver {
   /** The server leads, follows or observes from now on. `epoch` is null unless it leads. */
   onServing(sid: bigint, epoch: number | null, lastZxid: bigint): void;
   onProposed(sid: bigint, zxid: bigint, data: Uint8Array, request: WriteRequest): void;
-  /** A transaction has taken effect in its tree. `isCommitted`: the server was serving in a quorum then. */
-  onApplied(sid: bigint, proposal: CommittedProposal, isCommitted: boolean): void;
+  /**
+   * A transaction has taken effect in its tree, after `previousZxid` or, if that is null, after a snapshot. `isCommitted`:
+   * the server was serving in a quorum then.
+   */
+  onApplied(sid: bigint, proposal: CommittedProposal, previousZxid: bigint | null, isCommitted: boolean): void;
   onDigestMismatch(sid: bigint, message: string): void;
   onRareState(sid: bigint, state: RareState): void;
 }

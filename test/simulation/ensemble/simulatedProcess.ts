@@ -143,7 +143,7 @@ export class SimulatedProcess
     const add = committedLog.add.bind(committedLog);
     committedLog.add = (proposal) => {
       const isCommitted = this.core !== null && this.core.role.kind !== "readOnly";
-      if (this.isAlive) this.#host.observer.onApplied(sid, proposal, isCommitted);
+      if (this.isAlive) this.#host.observer.onApplied(sid, proposal, committedLog.maxZxid, isCommitted);
       add(proposal);
       this.#see("committed transactions in memory", committedLog.size, commitLogCountMin);
     };

@@ -7,6 +7,7 @@ import { openAcl } from "../../../support/coreClient.ts";
 import type { Reply } from "../../../support/coreFrames.ts";
 import type { SeededRandom } from "../../random.ts";
 import { dataOf } from "../numberData.ts";
+import { isServerOwned } from "../oracles/referenceTree.ts";
 import { treeErrors } from "../oracles/writeRules.ts";
 import type { Operation } from "../swarm.ts";
 import { UserWorkloads, type Sender } from "../workloads/userWorkloads.ts";
@@ -59,6 +60,8 @@ export class SimulatedClient implements Sender, SessionListener {
   /** False until the session has seen everything that earlier sessions of this client have written. */
   #isSynced = false;
   #idleUntilMs = 0;
+  /** Number of further connections that it gives up as soon as it has sent its first requests. */
+  #flapCount = 0;
   #phase: "busy" | "finishing" | "finished" = "busy";
 
   constructor(name: string, host: ClientHost, random: SeededRandom, plan: ClientPlan) {
@@ -95,9 +98,10 @@ export class SimulatedClient implements Sender, SessionListener {
 
   onConnected(isSameSession: boolean): void {
     if (!isSameSession) this.#isSynced = false;
+    if (this.#flapCount === 0 && this.random.chance(this.#abandonRate * 10)) this.#flapCount = 1 + this.random.below(5);
     this.#workloads.connected(isSameSession);
     // Applications retry at once what a lost connection has interrupted.
-    this.#think(this.random.chance(0.5) ? 0 : null);
+    this.#think(this.#flapCount > 0 || this.random.chance(0.5) ? 0 : null);
   }
 
   onDisconnected(): void {
@@ -132,17 +136,18 @@ export class SimulatedClient implements Sender, SessionListener {
     if (settings.bounds.burstMax > 0 && random.chance(0.003)) return this.#flood();
     const count = random.chance(0.2) ? 1 + random.below(pipelinedMax) : 1;
     for (let i = 0; i < count && session.state === "connected"; i++) this.#sendAny();
-    if (random.chance(this.#abandonRate)) this.#abandonSoon();
+    if (this.#flapCount > 0 || random.chance(this.#abandonRate)) this.#abandonSoon();
   }
 
   /** Reconnects while the requests are in flight, often to the same server. */
   #abandonSoon(): void {
     const { session, random } = this;
     const generation = this.#generation;
+    this.#flapCount = Math.max(0, this.#flapCount - 1);
     this.#host.time.after(random.chance(0.7) ? random.next() * 4 : random.below(1000), () => {
       if (generation !== this.#generation || session.pendingCount === 0) return;
       this.#host.met("reconnects with requests in flight");
-      session.reconnect(0, random.chance(0.5) ? session.sid : null);
+      session.reconnect(0, random.chance(0.7) ? session.sid : null);
     });
   }
 
@@ -190,10 +195,19 @@ export class SimulatedClient implements Sender, SessionListener {
     both: () => this.#setAndCreate(),
     set: () => this.#set(this.#register),
     setShared: () => this.#set(sharedPath),
-    look: () => this.#request(OpCode.getData, { path: sharedPath, watch: true }),
+    look: () => this.#watchAny(),
     get: () => this.#request(OpCode.getData, { path: this.#register, watch: this.random.chance(0.1) }),
     sync: () => this.#sync(),
   };
+
+  /** Watches the shared znode, which changes often, or one that changes seldom and that a lost event would leave unnoticed. */
+  #watchAny(): void {
+    const { random } = this;
+    const { events } = this.#host.history.tree;
+    const path = random.chance(0.5) ? sharedPath : (events.at(-1 - random.below(10))?.path ?? sharedPath);
+    if (isServerOwned(path)) return this.#operations.get();
+    this.#request(random.chance(0.8) ? OpCode.getData : OpCode.exists, { path, watch: true });
+  }
 
   #newPath(kind = ""): string {
     const prefix = this.#host.settings.bounds.hasQuotas ? `${this.#register}/` : `/${this.name}-`;
@@ -247,7 +261,7 @@ export class SimulatedClient implements Sender, SessionListener {
 
   #request<K extends RequestType>(type: K, body: RequestBody<K>): void {
     this.send({ type, body }, (reply) => {
-      if (reply !== null && reply.err !== 0 && !treeErrors.has(reply.err))
+      if (reply !== null && reply.err !== 0 && !treeErrors.has(reply.err) && reply.err !== ErrorCode.NOAUTH)
         this.violated(`${this.name}: request ${type} is rejected with ${reply.err}`);
     });
   }

@@ -101,8 +101,10 @@ export class Faults {
       deposeLeader: () => deposeLeader(cluster, this.#clients),
       rollingRestart: () =>
         sids.forEach((sid, i) => cluster.later(i * 2500, () => this.#stopGracefully(sid))),
-      lowMemory: () =>
-        (random.chance(0.5) ? sids : [cluster.anySid()]).forEach((sid) => this.#limitMemory(sid)),
+      lowMemory: () => {
+        for (const sid of random.chance(0.5) ? sids : [cluster.anySid()]) this.#limitMemory(sid);
+        if (random.chance(0.5)) this.inject("moveClients");
+      },
       clockJump: () => {
         const process = cluster.process(cluster.anySid());
         this.#data.hasClockJumped = true;
@@ -244,7 +246,7 @@ export class Faults {
       muteClient: () => this.#hitClient("up"),
       deafenClient: () => this.#hitClient("down"),
       pauseClient: () => this.#hitClient("pause"),
-      moveClients: () => this.#clients.forEach(({ session }) => session.reconnect(random.below(20))),
+      moveClients: () => this.#clients.forEach(({ session }) => session.reconnect(random.below(random.chance(0.5) ? 20 : 500))),
     };
   }
 

@@ -104,6 +104,12 @@ export class History {
       this.#verdicts.violated(`server ${sid} has a transaction ${hex(zxid)} that no leader has proposed`);
   }
 
+  /** A server must apply transactions in the order in which the leaders have proposed them, and skip none. */
+  checkSuccession(sid: bigint, previousZxid: bigint, zxid: bigint): void {
+    if (zxid > previousZxid && this.#lastTxnAt(zxid - 1n) !== previousZxid)
+      this.#verdicts.lostData(`server ${sid} applies ${hex(zxid)} directly after ${hex(previousZxid)}`);
+  }
+
   /** Server `sid` treats `zxid` and everything before it as committed. */
   commit(sid: bigint, zxid: bigint): void {
     const chain: Proposal[] = [];

@@ -66,8 +66,9 @@ export class WatchOracle {
     this.remove((watch) => !isPersistent(watch) && fired.includes(watch));
     // The events that setWatches sends have no zxid. Two of its lists may report the same deletion.
     if (zxid < 0n) {
-      const early = fired.find((watch) => !isPersistent(watch) && !this.#hasChangedSince(watch));
-      if (early !== undefined) this.#violated(`gets an event for ${path}, which has not changed`);
+      const oneTime = fired.filter((watch) => !isPersistent(watch));
+      if (oneTime.length > 0 && !oneTime.some((watch) => this.#hasChangedSince(watch)))
+        this.#violated(`gets an event of type ${type} for ${path}, which has not changed`);
       return;
     }
     const text = `an event of type ${type} for ${path} at ${hex(zxid)}`;
