@@ -2,7 +2,7 @@
 // global `coreConstants`, through which a seed gives them small values (test/simulation/ensemble/constants.ts).
 import { joinInOne } from "./joinModules.mjs";
 
-const numericConstant = /^(export )?const (\w+) = ([\d_ *<+]+);$/gm;
+const numericConstant = /^(export )?const (\w+) = ([\d_ *<+]+|0x[\da-f]+);$/gm;
 
 const variableConstants = {
   name: "variable constants",

@@ -49,7 +49,7 @@ describe("an ensemble under faults", function () {
   it("gets no old answer from a leader that does not know its successor", async () => {
     const { violations, met } = await new EnsembleRun({
       ...plain,
-      seconds: 15,
+      seconds: 40,
       kinds: ["deposeLeader"],
     }).run();
     expect(violations).to.deep.equal([]);

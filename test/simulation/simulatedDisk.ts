@@ -160,6 +160,8 @@ export class SimulatedDisk implements FileSystem {
   takesErrorsForAbsence = false;
   /** A write that fails has written its first half, as on a disk that fills up. */
   tearsFailedWrites = false;
+  /** False if each directory is a volume of its own. */
+  renamesAcrossDirectories = true;
   /** What its files say of themselves. */
   isSlow = false;
   #folders = new Map<string, Folder>();
@@ -210,22 +212,14 @@ export class SimulatedDisk implements FileSystem {
     inode.sync();
   }
 
-  /** These bytes of a file are other ones now, and the file is safe. */
-  overwrite(path: string, position: number, bytes: Uint8Array): void {
-    const [folder, name] = this.#locate(path);
-    const inode = folder.entries.get(name);
-    if (inode === undefined) throw diskError("ENOENT", path);
-    inode.change({ kind: "write", position, bytes });
-    inode.sync();
-  }
-
-  /** Creates an empty file and its directory, at once and durably. */
-  touch(path: string): void {
+  /** The file has this content now, at once and durably. It is created with its directory if it is missing. */
+  put(path: string, content: Uint8Array): void {
     const directory = path.slice(0, path.lastIndexOf("/"));
     if (!this.#folders.has(directory))
       this.#folders.set(directory, { entries: new Map(), synced: new Map(), changes: [] });
+    this.erase(path);
     const [folder, name] = this.#locate(path);
-    const inode = new Inode();
+    const inode = new Inode(new Uint8Array(content));
     folder.entries.set(name, inode);
     folder.synced.set(name, inode);
   }
@@ -285,6 +279,8 @@ export class SimulatedDisk implements FileSystem {
   }
 
   async rename(from: string, to: string): Promise<void> {
+    if (!this.renamesAcrossDirectories && this.#locate(from)[0] !== this.#locate(to)[0])
+      throw diskError("EXDEV", from);
     await this.#operate({ name: "rename", path: to });
     const [folder, name] = this.#locate(from);
     const [targetFolder, target] = this.#locate(to);

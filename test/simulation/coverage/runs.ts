@@ -1,5 +1,6 @@
 import Mocha from "mocha";
 import { EnsembleRun } from "../ensemble/ensembleRun.ts";
+import { loadLastRelease } from "../ensemble/lastRelease.ts";
 import { reuseMemories } from "../ensemble/reusedMemory.ts";
 
 /** Runs the simulations of one server's disk and of restores, then general seeds of the ensemble. Returns the failures. */
@@ -17,8 +18,11 @@ export async function runSimulations(
   const failedCount = await new Promise<number>((resolve) => mocha.run(resolve));
   const failures = failedCount === 0 ? [] : [`${failedCount} simulations of the disk fail`];
   const takeMemoriesBack = reuseMemories();
+  const release = await loadLastRelease();
   for (let seed = 1; seed <= seedCount; seed++) {
-    const { violations } = await new EnsembleRun({ seed }).run();
+    // Some paths exist only for servers of earlier releases.
+    const lastRelease = seed % 8 === 0 && typeof release !== "string" ? release : null;
+    const { violations } = await new EnsembleRun({ seed, lastRelease }).run();
     takeMemoriesBack();
     if (violations.length > 0) failures.push(`seed ${seed} fails: ${violations[0]}`);
     if (seed % 100 === 0) onProgress(`${seed} of ${seedCount} seeds`);

@@ -23,6 +23,7 @@ export interface ClusterOptions {
   /** Disks report that they have synced, and have not. */
   readonly lyingDisks: boolean;
   readonly slowDisks: boolean;
+  readonly hasOwnVolumes: boolean;
 }
 
 /** The servers of a run with their disks and their network, and the basic operations that faults are made of. */
@@ -62,7 +63,7 @@ export class Cluster {
       this.replaceServer(sid, options.config);
       this.#clockRates.set(sid, 0.99 + random.next() * 0.02);
       // What zkServer-initialize.sh leaves for a first start.
-      if (!this.settings.storage.dbAutocreate) this.disk(sid).touch("/data/initialize");
+      if (!this.settings.storage.dbAutocreate) this.disk(sid).put("/data/initialize", new Uint8Array(0));
     }
   }
 
@@ -121,6 +122,8 @@ export class Cluster {
     const random = new SeededRandom(this.random.below(2 ** 32));
     disk.liesAboutSyncs = lyingDisks;
     disk.isSlow = slowDisks || this.slowSids.has(sid);
+    // A repair moves files out of version-2, which may be a volume of its own.
+    disk.renamesAcrossDirectories = !this.#options.hasOwnVolumes;
     disk.onOperation = ({ name }) => {
       const factor = this.slowSids.has(sid) ? 40 : 1;
       if (name === "datasync") return this.time.sleep((0.3 + random.next() * 3) * factor);
@@ -166,7 +169,9 @@ export class Cluster {
     const version = this.storedConfigs.get(sid)?.committed.version ?? 0n;
     if ((this.process(sid)?.peer?.leader ?? null) !== null) this.#decidedVersions.add(version);
     this.#replacedSids.delete(sid);
-    const split = findSplitBrain(new Map([...this.storedConfigs].filter(([each]) => !this.#replacedSids.has(each))));
+    const split = findSplitBrain(
+      new Map([...this.storedConfigs].filter(([each]) => !this.#replacedSids.has(each))),
+    );
     if (split !== null) this.verdicts.lostData(`${split} could both acknowledge writes`, true);
     else if (!this.#decidedVersions.has(version))
       this.verdicts.lostData(

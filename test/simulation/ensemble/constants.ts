@@ -7,6 +7,7 @@ import type { Draws } from "./draws.ts";
 const smallValues: Readonly<Record<string, Readonly<Record<string, readonly number[]>>>> = {
   "server/zooKeeperServer.ts": { expiriesPerTickMax: [1] },
   "server/pipeline/broadcast.ts": { commitsAtOnceMax: [1, 3] },
+  "server/pipeline/writePath.ts": { counterMax: [400, 2000] },
   "server/pipeline/sessionEnds.ts": { endCostMax: [1, 10] },
   "server/pipeline/longReads.ts": { costMax: [64], longBytesMin: [8], watchesAtOnceMax: [1, 2] },
   "server/clients/waitingRequests.ts": { heldRequestsMax: [2], waitingRequestsMin: [3] },
@@ -21,6 +22,7 @@ const smallValues: Readonly<Record<string, Readonly<Record<string, readonly numb
   "storage/logWriter.ts": { blockTransactionsMax: [1, 3], dueTransactionsMin: [1], spareBlocksMax: [1] },
   "storage/logReader.ts": { chunkBytes: [256] },
   "storage/logReplay.ts": { largeLogBytes: [1024] },
+  "storage/damage.ts": { repairsMax: [1] },
   "storage/readAhead.ts": { pieceBytes: [200] },
   "storage/keepDamaged.ts": { copyPieceBytes: [1000] },
   "storage/snappy.ts": { snappyBlockBytes: [512] },
@@ -40,6 +42,9 @@ const smallValues: Readonly<Record<string, Readonly<Record<string, readonly numb
   "peer/readOnly.ts": { graceMsMin: [100] },
   "peer/masterFinder.ts": { vainCallsMax: [1] },
 };
+
+/** An epoch that runs out of zxids ends, so this constant has its small value only while faults are injected. */
+export const counterMaxKey = "server/pipeline/writePath.ts:counterMax";
 
 /** Values by `<file>:<name>`. A constant that is absent keeps the value that it has in the source. */
 export type Constants = ReadonlyMap<string, number>;

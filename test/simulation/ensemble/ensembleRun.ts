@@ -6,7 +6,7 @@ import { ClientSession } from "./clients/clientSession.ts";
 import { OperatorClient } from "./clients/operatorClient.ts";
 import { SimulatedClient } from "./clients/simulatedClient.ts";
 import { Cluster, firstConfig } from "./cluster.ts";
-import { applyConstants } from "./constants.ts";
+import { applyConstants, counterMaxKey } from "./constants.ts";
 import { Draws } from "./draws.ts";
 import { DataFaults } from "./faults/dataFaults.ts";
 import { Faults } from "./faults/faults.ts";
@@ -16,6 +16,7 @@ import { checkAgreement, checkNothingLeft } from "./oracles/endChecks.ts";
 import { FaultModel } from "./oracles/faultModel.ts";
 import { History, type Proposal } from "./oracles/history.ts";
 import { ReplyOracle } from "./oracles/replyOracle.ts";
+import { checkStatus } from "./oracles/statusChecks.ts";
 import { hex } from "./oracles/verdicts.ts";
 import type { ProcessHost, ProcessObserver } from "./processHost.ts";
 import type { RunOptions, RunResult } from "./runOptions.ts";
@@ -93,7 +94,17 @@ export class EnsembleRun implements ProcessHost, ClientHost, WorkloadHost {
       serverCount < 3 || hasGroups ? 0 : draws.pick("observers", 0, 1, (serverCount - 1) >> 1);
     const config = firstConfig(sids, observerCount, hasGroups);
     const slowDisks = draws.flag("slowDisks", false);
-    const clusterOptions = { sids, config, settings, mutant, lastRelease, lyingDisks, slowDisks };
+    const hasOwnVolumes = draws.flag("ownVolumes", false);
+    const clusterOptions = {
+      sids,
+      config,
+      settings,
+      mutant,
+      lastRelease,
+      lyingDisks,
+      slowDisks,
+      hasOwnVolumes,
+    };
     const cluster = (this.#cluster = new Cluster(clusterOptions, this, this.#fork()));
     this.#model = new FaultModel(cluster);
     this.#dataFaults = new DataFaults(cluster, this.#model);
@@ -180,6 +191,7 @@ export class EnsembleRun implements ProcessHost, ClientHost, WorkloadHost {
         this.#faults.inject(name);
       }
       this.#faultCount++;
+      this.time.after(random.below(300), () => this.#checkStatus());
       await this.#until(() => false, random.chance(0.15) ? random.below(50) : 300 + random.below(3700));
     }
   }
@@ -190,6 +202,7 @@ export class EnsembleRun implements ProcessHost, ClientHost, WorkloadHost {
     const { initLimit, syncLimit, tickTimeMs } = this.settings.peer;
     this.trace(0n, "the faults are over");
     this.#faults.aimed.disarm();
+    applyConstants(new Map([...this.settings.constants].filter(([key]) => key !== counterMaxKey)));
     const isPaused = (sid: bigint): boolean => (this.process(sid)?.pausedUntilMs ?? 0) > this.time.nowMs;
     await this.#until(() => cluster.pendingCount === 0 && !this.sids.some(isPaused), 120_000);
     this.network.healAll();
@@ -233,9 +246,11 @@ export class EnsembleRun implements ProcessHost, ClientHost, WorkloadHost {
     await this.#until(isFinished, 20_000 + maxSessionTimeoutMs * 8);
     const unserved = this.#clients.find((client) => !client.isFinished);
     if (unserved !== undefined) this.lostData(`client ${unserved.name} is not served after the faults`);
-    const timeoutMs = Math.max(...this.#sessions.map((session) => session.timeoutMs));
     for (const session of this.#sessions) session.stop(this.#random.chance(0.5));
-    await this.#until(() => false, timeoutMs + Math.max(sessionlessCnxnTimeoutMs * 2, 4000) + 4 * tickTimeMs);
+    await this.#until(
+      () => false,
+      maxSessionTimeoutMs + Math.max(sessionlessCnxnTimeoutMs * 2, 4000) + 4 * tickTimeMs,
+    );
     if (!this.#isOver) checkNothingLeft(this.#cluster, this.#workloads);
     if (!this.#isOver) checkAgreement(this.#cluster, this.history.tree);
   }
@@ -304,6 +319,13 @@ export class EnsembleRun implements ProcessHost, ClientHost, WorkloadHost {
 
   clientClosed(connection: ClientConnection): void {
     this.toClient(connection, null);
+  }
+
+  #checkStatus(): void {
+    for (const sid of this.sids) {
+      const process = this.process(sid);
+      for (const text of process === null ? [] : checkStatus(process)) this.violated(`server ${sid} ${text}`);
+    }
   }
 
   #checkOrder(proposal: Proposal): void {

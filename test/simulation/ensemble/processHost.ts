@@ -36,7 +36,12 @@ export interface ProcessObserver {
    * A transaction has taken effect in its tree, after `previousZxid` or, if that is null, after a snapshot. `isCommitted`:
    * the server was serving in a quorum then.
    */
-  onApplied(sid: bigint, proposal: CommittedProposal, previousZxid: bigint | null, isCommitted: boolean): void;
+  onApplied(
+    sid: bigint,
+    proposal: CommittedProposal,
+    previousZxid: bigint | null,
+    isCommitted: boolean,
+  ): void;
   onDigestMismatch(sid: bigint, message: string): void;
   onRareState(sid: bigint, state: RareState): void;
 }

@@ -108,7 +108,7 @@ function drawServerOptions(
     minSessionTimeoutMs: tickTimeMs * draws.pick("minSessionTimeoutTicks", 2, 1),
     maxSessionTimeoutMs: tickTimeMs * draws.pick("maxSessionTimeoutTicks", 20, 3, 8),
     sessionlessCnxnTimeoutMs: draws.pick("sessionlessCnxnTimeout", 10_000, 500),
-    endedSessionsMax: draws.pick("endedSessionsMax", 100_000, 100),
+    endedSessionsMax: draws.pick("endedSessionsMax", 100_000, 24),
     maxClientCnxns: draws.pick("maxClientCnxns", 0, 2),
     maxCnxns: draws.pick("maxCnxns", 0, 12),
     globalOutstandingLimit: bounds.outstandingLimit,

@@ -255,6 +255,13 @@ export class SimulatedProcess
   /** The network knows servers by their ids: nobody moves. */
   reconfigured(): void {}
 
+  /** Hands its learner a packet that the leader has not sent. */
+  injectLeaderPacket(packet: QuorumPacket): void {
+    const learner = this.#learner;
+    if (learner !== null && this.pausedUntilMs <= this.#time.nowMs)
+      this.input(() => this.peer?.leaderPacket(learner, packet));
+  }
+
   /** All its connections to other servers break. */
   dropConnections(): void {
     for (const end of this.#ends) {
@@ -336,6 +343,7 @@ export class SimulatedProcess
     this.#isInInput = true;
     try {
       run();
+      this.#storage?.flushIfDue();
     } catch (error) {
       // A new error, so that a bug does not pass for a fault of the disk whose callback has run into it.
       return this.#host.ended(
@@ -362,6 +370,7 @@ export class SimulatedProcess
       if (link === null || link.isStreaming || this.#isFull(link)) continue;
       this.#dirtyHandlers.delete(handler);
       handler.flushing = false;
+      handler.queue.sent(handler.sid, this.#metrics, this.#clock.monotonicMs);
       if (handler.out.length > 0) link.end.send(taken(handler.out));
     }
     const learner = this.#dirtyLearner;
@@ -566,7 +575,12 @@ export class SimulatedProcess
     this.#ends.add(end);
     handler.transport = new Link(end);
     const splitter = this.#splitter((packet) => {
-      if (packet.type === PacketType.PING && packet.data !== null && this.#known !== null)
+      if (
+        packet.type === PacketType.PING &&
+        packet.data !== null &&
+        packet.data.length % 12 === 0 &&
+        this.#known !== null
+      )
         for (const { sessionId } of TouchTable.decode(packet.data)) this.#heardOf(sessionId);
       if (packet.type === PacketType.REVALIDATE) this.#enter("sessionResuming");
       this.input(() => this.peer?.learnerPacket(handler, packet));
@@ -690,7 +704,7 @@ export class SimulatedProcess
 
   /** A frame of a client, as an input. A request keeps its session alive, unless it only authenticates. */
   frame(connection: ClientConnection, bytes: Uint8Array): void {
-    const isCounted = connection.phase === "open" && this.core?.stopped === false;
+    const isCounted = bytes.length >= 8 && connection.phase === "open" && this.core?.stopped === false;
     this.core?.frame(connection, bytes, 0, bytes.length);
     if (isCounted && !connection.stale && !isAuthentication(bytes)) this.#heardOf(connection.sessionId);
   }

@@ -98,7 +98,8 @@ export class SimulatedClient implements Sender, SessionListener {
 
   onConnected(isSameSession: boolean): void {
     if (!isSameSession) this.#isSynced = false;
-    if (this.#flapCount === 0 && this.random.chance(this.#abandonRate * 10)) this.#flapCount = 1 + this.random.below(5);
+    if (this.#flapCount === 0 && this.random.chance(this.#abandonRate * 10))
+      this.#flapCount = 1 + this.random.below(5);
     this.#workloads.connected(isSameSession);
     // Applications retry at once what a lost connection has interrupted.
     this.#think(this.#flapCount > 0 || this.random.chance(0.5) ? 0 : null);

@@ -54,10 +54,12 @@ export class DataFaults {
     this.#model.onDataLost(sid);
     if (random.chance(0.7)) this.#forgetRepairs(sid);
     const roll = random.next();
-    this.#cluster.trace(sid, `has a corrupt ${roll < 0.65 ? "log" : "snapshot"}`);
-    if (roll < 0.65) {
+    this.#cluster.trace(sid, `has a corrupt ${roll < 0.6 ? "log" : roll < 0.65 ? "epoch file" : "snapshot"}`);
+    if (roll < 0.45) {
       if (corruption.inLog(disk)) this.#model.onSilentTruncation(sid);
-    } else if (roll < 0.8) corruption.inOneFile(disk, "snapshot");
+    } else if (roll < 0.6) corruption.loseOlderLog(disk);
+    else if (roll < 0.65) corruption.inEpochFile(disk);
+    else if (roll < 0.85) corruption.inNewestSnapshot(disk);
     else if (corruption.inSnapshots(disk) && areAllDown) this.#withoutVote.add(sid);
   }
 
@@ -150,7 +152,10 @@ export class DataFaults {
     if (data === null) return;
     const { damage, repairsMs } = data;
     if (damage === null) {
-      if (this.#corruptSinceMs.delete(sid) && repairsMs.length > 0) verdicts.met("repairs");
+      if (this.#corruptSinceMs.delete(sid) && repairsMs.length > 0) {
+        this.#corruptions.get(sid)?.forget();
+        verdicts.met("repairs");
+      }
       const isHasty = repairsMs.some((wallMs, i) => i > 0 && wallMs - repairsMs[i - 1] < repairPauseMs);
       if (isHasty && !this.hasClockJumped)
         verdicts.violated(`server ${sid} has repaired itself twice within an hour`);

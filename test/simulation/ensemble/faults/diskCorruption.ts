@@ -13,15 +13,12 @@ interface DataFile {
   readonly bytes: Uint8Array;
 }
 
-interface Corruption {
-  readonly directory: string;
-  readonly name: string;
-  readonly before: Uint8Array;
-  /** The file up to the last changed byte. Another file may have the same name later. */
-  readonly front: Uint8Array;
+interface Corruption extends DataFile {
+  /** What the file has in place of `bytes`; null if it is deleted. */
+  readonly corrupt: Uint8Array | null;
 }
 
-/** The corrupt bytes on one server's disk. They can be restored. */
+/** The corrupt files on one server's disk. They can be restored. */
 export class DiskCorruption {
   readonly #random: SeededRandom;
   readonly #folders: StorageOptions["folders"];
@@ -44,15 +41,56 @@ export class DiskCorruption {
       this.#flip(disk, file, (length >> 2) + this.#random.below(length >> 1));
     }
     // Compressed data has bits without effect.
-    const isPlain = snapshots.length > 0 && snapshots.every(({ name }) => snapshotZxid(name)?.compression === "none");
+    const isPlain =
+      snapshots.length > 0 && snapshots.every(({ name }) => snapshotZxid(name)?.compression === "none");
     return isPlain && this.#logs(disk).some(({ bytes }) => recordStarts(bytes).length > 1);
   }
 
-  /** Flips any bit of the newest snapshot, or of an epoch file. */
-  inOneFile(disk: SimulatedDisk, kind: "snapshot" | "epoch"): void {
-    const epochs = filesOf(disk, this.#folders.snapshots, (name) => (name.endsWith("Epoch") ? 0n : null));
-    const file = kind === "epoch" ? epochs.at(this.#random.below(2)) : this.#snapshots(disk).at(-1);
-    if (file !== undefined) this.#flip(disk, file, this.#random.below(file.bytes.length));
+  /** Destroys the newest snapshot in one of the ways that disks and operators do. */
+  inNewestSnapshot(disk: SimulatedDisk): void {
+    const random = this.#random;
+    const file = this.#snapshots(disk).at(-1);
+    if (file === undefined) return;
+    const { bytes } = file;
+    const anywhere = random.below(bytes.length);
+    const ways = [
+      () => this.#flip(disk, file, anywhere),
+      () =>
+        this.#flip(disk, file, random.chance(0.5) ? random.below(24) : bytes.length - 1 - random.below(24)),
+      () => this.#zero(disk, file, random.chance(0.5) ? 0 : anywhere),
+      () => this.#replace(disk, file, bytes.slice(0, random.chance(0.5) ? random.below(8) : anywhere)),
+      () => this.#replace(disk, file, Buffer.concat([bytes, bytes.subarray(0, 40)])),
+      () =>
+        this.#replace(
+          disk,
+          file,
+          random.chance(0.5) ? Buffer.from("<html>Not Found é") : (this.#logs(disk).at(0)?.bytes ?? null),
+        ),
+    ];
+    ways[random.below(ways.length)]();
+  }
+
+  /** Leaves an epoch file without a number. A wrong number is outside the fault model, because the file has no checksum. */
+  inEpochFile(disk: SimulatedDisk): void {
+    const files = filesOf(disk, this.#folders.snapshots, (name) => (name.endsWith("Epoch") ? 0n : null));
+    const file = files.at(this.#random.below(2));
+    if (file !== undefined) this.#zero(disk, file, 0);
+  }
+
+  /** Deletes or truncates a log that is not the newest. */
+  loseOlderLog(disk: SimulatedDisk): void {
+    const logs = this.#logs(disk).filter(({ bytes }) => recordStarts(bytes).length > 1);
+    const file = logs.at(-2 - this.#random.below(2));
+    if (file === undefined) return;
+    const starts = recordStarts(file.bytes);
+    const lengths = [
+      null,
+      this.#random.below(logHeaderBytes),
+      starts[this.#random.below(starts.length - 1)],
+      starts[starts.length - 1] - 3,
+    ];
+    const length = lengths[this.#random.below(lengths.length)];
+    this.#replace(disk, file, length === null ? null : file.bytes.slice(0, length));
   }
 
   /**
@@ -83,11 +121,20 @@ export class DiskCorruption {
 
   /** Restores the files that are still in their place. */
   restore(disk: SimulatedDisk): void {
-    for (const { directory, name, before, front } of this.#corruptions.splice(0).reverse()) {
-      const now = disk.contents(directory).get(name)?.subarray(0, front.length);
-      if (now !== undefined && Buffer.compare(now, front) === 0)
-        disk.overwrite(`${directory}/${name}`, front.length - before.length, before);
+    for (const { directory, name, bytes, corrupt } of this.#corruptions.splice(0).reverse()) {
+      const now = disk.contents(directory).get(name);
+      if (
+        now !== undefined && corrupt !== null
+          ? Buffer.compare(now, corrupt) === 0
+          : now === undefined && corrupt === null
+      )
+        disk.put(`${directory}/${name}`, bytes);
     }
+  }
+
+  /** The server has replaced its files by a leader's data. */
+  forget(): void {
+    this.#corruptions.length = 0;
   }
 
   #logs(disk: SimulatedDisk): DataFile[] {
@@ -99,29 +146,20 @@ export class DiskCorruption {
   }
 
   #flip(disk: SimulatedDisk, file: DataFile, position: number): void {
-    this.#overwrite(disk, file, position, Uint8Array.of(file.bytes[position] ^ (1 << this.#random.below(8))));
+    const corrupt = file.bytes.slice();
+    corrupt[position] ^= 1 << this.#random.below(8);
+    this.#replace(disk, file, corrupt);
   }
 
   #zero(disk: SimulatedDisk, file: DataFile, position: number): void {
-    this.#overwrite(
-      disk,
-      file,
-      position,
-      new Uint8Array(Math.min(sectorBytes, file.bytes.length - position)),
-    );
+    this.#replace(disk, file, file.bytes.slice().fill(0, position, position + sectorBytes));
   }
 
-  #overwrite(
-    disk: SimulatedDisk,
-    { directory, name, bytes }: DataFile,
-    position: number,
-    after: Uint8Array,
-  ): void {
-    const front = new Uint8Array(bytes.subarray(0, position + after.length));
-    const before = front.slice(position);
-    front.set(after, position);
-    disk.overwrite(`${directory}/${name}`, position, after);
-    this.#corruptions.push({ directory, name, before, front });
+  #replace(disk: SimulatedDisk, file: DataFile, corrupt: Uint8Array | null): void {
+    const path = `${file.directory}/${file.name}`;
+    if (corrupt === null) disk.erase(path);
+    else disk.put(path, corrupt);
+    this.#corruptions.push({ ...file, corrupt });
   }
 }
 
@@ -134,7 +172,7 @@ function filesOf(
   return [...disk.contents(directory)]
     .filter(([name, { length }]) => zxidOf(name) !== null && length > 0)
     .sort(([one], [other]) => Number((zxidOf(one) ?? 0n) - (zxidOf(other) ?? 0n)))
-    .map(([name, bytes]) => ({ directory, name, bytes }));
+    .map(([name, bytes]) => ({ directory, name, bytes: new Uint8Array(bytes) }));
 }
 
 /** Returns the offset of each valid record of a log, and then the end of the last one. */

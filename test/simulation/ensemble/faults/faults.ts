@@ -3,6 +3,7 @@ import type { SimulatedClient } from "../clients/simulatedClient.ts";
 import type { Cluster } from "../cluster.ts";
 import type { RareState } from "../processHost.ts";
 import { AimedFaults, type Strike } from "./aimedFaults.ts";
+import { badLeaderPacket, sendBadFrames, sendBadPackets } from "./badPeers.ts";
 import type { DataFaults } from "./dataFaults.ts";
 import type { MembershipChanges } from "./membershipChanges.ts";
 import { bareMajority, deposeLeader, falseStart, leapfrog } from "./scenarios.ts";
@@ -167,11 +168,20 @@ export class Faults {
         network.lossRate = random.next() * 0.6;
         cluster.later(random.below(6000), () => (network.lossRate = 0));
       },
+      badLearner: () => sendBadPackets(cluster),
+      badLeaderPacket: () => cluster.process(cluster.anySid())?.injectLeaderPacket(badLeaderPacket(random)),
+      portFailure: () => this.#failPort(cluster.anySid()),
       brokenSnapshots: () => {
         network.breaksSnapshots = true;
         cluster.later(random.below(4000), () => (network.breaksSnapshots = false));
       },
     };
+  }
+
+  #failPort(sid: bigint): void {
+    const process = this.#cluster.process(sid);
+    if (process !== null && process.listening !== null)
+      process.input(() => process.peer?.portFailed("the port is in use"));
   }
 
   /** Delays everything that the server sends, or everything that it receives. */
@@ -246,7 +256,11 @@ export class Faults {
       muteClient: () => this.#hitClient("up"),
       deafenClient: () => this.#hitClient("down"),
       pauseClient: () => this.#hitClient("pause"),
-      moveClients: () => this.#clients.forEach(({ session }) => session.reconnect(random.below(random.chance(0.5) ? 20 : 500))),
+      badClient: () => sendBadFrames(this.#cluster),
+      moveClients: () =>
+        this.#clients.forEach(({ session }) =>
+          session.reconnect(random.below(random.chance(0.5) ? 20 : 500)),
+        ),
     };
   }
 
@@ -373,6 +387,7 @@ export class Faults {
         cluster.cut(cluster.othersThan(learner), [cluster.leaderSid()], this.#durationMs() / 2);
         cluster.process(learner)?.dropConnections();
       },
+      badLeaderPacket: (sid) => cluster.process(sid)?.injectLeaderPacket(badLeaderPacket(random)),
       reconfigure: () => this.inject("replaceMembers"),
       moveClients: () => this.inject("moveClients"),
       lowMemory: () => this.inject("lowMemory"),
