@@ -100,7 +100,7 @@ export interface ServerStorage extends TxnLog {
   rest(): Promise<void>;
   /**
    * Deletes the logs that begin at or before `zxid`, because a restored state has replaced them. A leader
-   * would otherwise bring learners up to date from them. `rest` must have been called before.
+   * would otherwise bring learners up to date from them. The state must be installed first.
    */
   dropLogs(zxid: bigint): Promise<void>;
   /** Keeps the `retain` newest snapshots and the logs they need. Returns the names of the deleted files. */
@@ -288,6 +288,8 @@ export class Storage implements ServerStorage {
     const { ready, ...written } = await this.#write(source, false, prepareSnapshot);
     return {
       install: async () => {
+        // Later transactions need a new log, because `dropLogs` deletes the current one.
+        await this.rest();
         await ready.install();
         this.#log.baseZxid = source.zxid;
         await this.#count(written, source.zxid);

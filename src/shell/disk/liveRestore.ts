@@ -41,8 +41,8 @@ export interface RestoreHost {
   /** Whether memory is too short for a second tree. */
   isShortOfMemory(): boolean;
   /**
-   * Puts the state in place of the present one: on disk first, then in memory. Resolves to false if another
-   * server leads now, and its data counts.
+   * Puts the state in place of the present one: on disk first, then in memory. Resolves to false if that is
+   * not confirmed, because another server leads now or this one stops.
    */
   replace(state: RestoredState, prepared: PreparedState): Promise<boolean>;
 }
@@ -88,8 +88,8 @@ export async function restoreLive(
   const { nodeCount } = state.tree;
   if (!(await host.replace(state, prepared)))
     throw new ZabraError(
-      "another server was elected before it had the restored state, and all have the old data again: send the snapshot " +
-        "again",
+      "the restore was interrupted by an election or a shutdown. The ensemble has either the old data or the " +
+        "restored data: check which, and send the snapshot again if necessary",
       "",
       { code: "NOT_NOW" },
     );

@@ -107,6 +107,22 @@ describe("Storage", () => {
     expect((await bench(disk)).model.lastZxid).to.equal(2n);
   });
 
+  it("keeps a write that follows a restore if the old log was still open", async () => {
+    const { storage, append, model, disk, said } = await bench();
+    await storage.takeSnapshot(new ModelSource(model));
+    const restored = new StorageModel();
+    restored.lastZxid = 0xffffffffn;
+    const prepared = await storage.prepareState(new ModelSource(restored));
+    append(1n);
+    storage.flush();
+    while (!said.includes("synced 1")) await new Promise((resolve) => setImmediate(resolve));
+    await prepared.install();
+    await storage.dropLogs(restored.lastZxid);
+    append(0x100000001n);
+    await storage.close();
+    expect((await bench(disk)).model.lastZxid).to.equal(0x100000001n);
+  });
+
   it("never overwrites a log that was hidden at the start, and finds it at the next start", async () => {
     const { storage, append, model, disk } = await bench();
     await storage.takeSnapshot(new ModelSource(model));
