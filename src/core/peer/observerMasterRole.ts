@@ -53,7 +53,7 @@ export class ObserverMasterRole {
         tickTimeMs,
         initLimit,
         syncLimit,
-        forceSnapshot,
+        forceSnapshot: forceSnapshot || this.#config.mayReuseZxids,
         outboundBytesMax,
         concurrentSyncsMax,
         metrics,

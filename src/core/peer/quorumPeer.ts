@@ -332,6 +332,7 @@ export class QuorumPeer implements RoleOwner, LookingMember {
         lastZxid,
         committedLog,
         configs: this.#config,
+        forceSnapshot: this.#setup.forceSnapshot || this.#config.mayReuseZxids,
         callsMsMin: callsMsMin(this.#setup),
       },
       this.#history,

@@ -59,6 +59,15 @@ export class StoredConfigs {
     return this.#isParticipant;
   }
 
+  /**
+   * Whether a zxid may stand for different transactions on different servers, so that learners need a
+   * snapshot. With an oracle, each of two voters can lead the same epoch alone, one after the other.
+   * DIFFERS: Apache ZooKeeper sends a DIFF, and the trees diverge.
+   */
+  get mayReuseZxids(): boolean {
+    return this.oracle !== null && this.#committed.votingMembers.size === 2;
+  }
+
   get forElection(): ElectionConfigs {
     const { committed, lastSeen, oracle } = this;
     return { committed, lastSeen: lastSeen.version > committed.version ? lastSeen : null, oracle };
