@@ -19,7 +19,11 @@ export function canLead({ sid, standsEarly = false }: Standing, { committed }: E
 export function leavesItToOthers(standing: Standing, { committed, lastSeen }: ElectionConfigs): boolean {
   const { sid, isParticipant, isInDoubt = false } = standing;
   if (!isInDoubt || !isParticipant || !committed.votingMembers.has(sid)) return false;
-  return !isQuorum(new Set([sid]), { committed, lastSeen });
+  // With weights, this server may be a quorum by itself although another voter could lead.
+  const hasOtherCandidate = [...committed.votingMembers].some(
+    (voter) => voter !== sid && committed.weightOf(voter) > 0,
+  );
+  return hasOtherCandidate || !isQuorum(new Set([sid]), { committed, lastSeen });
 }
 
 /** Returns what a server proposes before it has heard others. An observer's proposal says nothing. */

@@ -124,6 +124,20 @@ export class QuorumConfig implements QuorumVerifier {
   }
 }
 
+/**
+ * Returns an operator's configuration, or throws a ZabraError if it has a negative weight.
+ * DIFFERS: Apache ZooKeeper accepts one, although two disjoint sets of servers can then both be a quorum.
+ */
+export function rejectNegativeWeights(config: QuorumConfig): QuorumConfig {
+  for (const [sid, weight] of config.hierarchy?.weightBySid ?? [])
+    if (weight < 0n)
+      throw new ZabraError(`weight.${sid} is negative, which allows two leaders`, "set it to 0 or more", {
+        code: "MEMBERS",
+        key: `weight.${sid}`,
+      });
+  return config;
+}
+
 function withDefaultWeights({ groupBySid, weightBySid }: Hierarchy, voters: readonly bigint[]): Hierarchy {
   return { groupBySid, weightBySid: new Map([...voters.map((sid) => [sid, 1n] as const), ...weightBySid]) };
 }

@@ -671,6 +671,16 @@ describe("fast leader election with a tree in doubt", () => {
     expect(subject.decisions).to.deep.equal([[PeerState.FOLLOWING, 2n]]);
   });
 
+  it("supports a voter with a good tree even if its own weight is a quorum", () => {
+    const config: ElectionConfig = { ...three, containsQuorum: (sids) => sids.has(3n) };
+    const subject = new Subject(3n, { isInDoubt: true, config }).look();
+    subject.election.tick(1000);
+    expect(subject.decisions).to.deep.equal([]);
+    subject.hear(1n, {}, 1000);
+    subject.election.tick(1200);
+    expect(subject.decisions).to.deep.equal([[PeerState.FOLLOWING, 1n]]);
+  });
+
   it("does not wait if it is the only server", () => {
     const subject = new Subject(3n, { isInDoubt: true, config: majorityOf([3n]) }).look();
     subject.election.tick(200);

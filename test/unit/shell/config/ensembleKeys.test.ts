@@ -65,6 +65,10 @@ describe("keys that only members of an ensemble use", () => {
     expect(load(2, "").warnings.join()).to.include("there are two voters, and neither may fail");
   });
 
+  it("reject a negative weight, which allows two quorums at once", () => {
+    expect(() => load(3, "group.1=1:2:3\nweight.1=-1")).to.throw(/weight\.1 is negative/);
+  });
+
   it("refuse an oracle together with groups, which it would override", () => {
     expect(() => load(2, "oraclePath=/o\ngroup.1=1:2")).to.throw(
       /oraclePath=\/o.* cannot be combined with group\.N/,

@@ -297,6 +297,12 @@ describe("a leader whose ensemble is reconfigured", () => {
     expect(refusal({ joiningServers: twice })).to.equal("BADARGUMENTS");
   });
 
+  it("rejects a negative weight", () => {
+    const members = [...[1, 2, 3].map(line), "group.1=1:2:3"].join(",");
+    expect(refusal({ newMembers: `${members},weight.3=0` })).to.equal("OK");
+    expect(refusal({ newMembers: `${members},weight.3=-1` })).to.equal("BADARGUMENTS");
+  });
+
   it("accepts several addresses of one server only with multiAddress.enabled", () => {
     const many = "server.3=10.0.0.1:1:2|10.0.0.2:1:2;10.0.0.1:3";
     const members = [line(1), line(2), many].join(",");
