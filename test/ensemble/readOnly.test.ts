@@ -1,4 +1,4 @@
-import { writeFile } from "node:fs/promises";
+import { rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { expect } from "chai";
 import { createBody, RawClient, text } from "../support/rawClient.ts";
@@ -145,6 +145,20 @@ describe("a server that finds no leader, with readonlymode.enabled", function ()
     await leader.start();
     await unavailable;
     expect(await (await open(leader)).connect(10_000, undefined, undefined, true)).to.equal(false);
+  });
+
+  it("stops serving an empty tree once it learns that the ensemble has data", async () => {
+    ensemble = await TestEnsemble.make(3, [], { "readonlymode.enabled": true, localSessionsEnabled: true });
+    await ensemble.start();
+    const [emptied, other] = ensemble.members;
+    await Promise.all(ensemble.members.map((member) => member.stop()));
+    await rm(emptied.folder, { recursive: true });
+    await ensemble.start([emptied]);
+    expect(await word(emptied.port, "isro")).to.equal("ro");
+
+    const abstains = emptied.says(/is empty or has lost data, so it does not vote/);
+    await Promise.all([other.start(), abstains]);
+    expect(await word(emptied.port, "isro")).to.equal("null");
   });
 
   it("does not serve at all without the key", async () => {

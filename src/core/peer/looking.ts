@@ -147,6 +147,8 @@ export class Looking {
       this.#mustLook = false;
       this.look();
     }
+    // A server that knows it has lost data must not tell clients that their znodes do not exist.
+    if (!this.#member.hasRole && this.election.awaitedVoters.length > 0) this.#readOnly.end();
     const decision = this.#decision;
     if (decision === null) return;
     this.#decision = null;
