@@ -1,4 +1,4 @@
-import { readdir, rm, writeFile } from "node:fs/promises";
+import { readdir, rename, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { expect } from "chai";
 import { connectClient } from "../client/nodeClient.ts";
@@ -79,6 +79,19 @@ describe("a member that has lost its disk", function () {
       await Promise.all([...ensemble.members.map(serving), start(leader)]);
       for (const member of ensemble.members) expect(await hasWrite(member)).to.equal(true);
     });
+
+  it("keeps a write whose holders were each started before their dataLogDir was mounted", async () => {
+    for (const member of [leader, emptied]) {
+      const logs = join(member.folder, "logs");
+      await rename(logs, `${logs}.volume`);
+      await start(member);
+      await member.stop();
+      await rm(logs, { recursive: true });
+      await rename(`${logs}.volume`, logs);
+    }
+    await Promise.all([...ensemble.members.map(serving), start(...ensemble.members)]);
+    for (const member of ensemble.members) expect(await hasWrite(member)).to.equal(true);
+  });
 
   it("votes if the operator has created the file initialize", async () => {
     await remove("version-2");

@@ -59,15 +59,6 @@ export async function loadEpochs(
   return { accepted, current };
 }
 
-/**
- * Sets an existing currentEpoch to 0, because the member's logs are gone. The member then votes like an empty
- * one until it has synchronized, even after a restart. acceptedEpoch is a promise, and stays.
- */
-export async function resetCurrentEpoch(disk: FileSystem, directory: string): Promise<void> {
-  const epoch = await readEpoch(nameFaults(disk, "DISK_FAULT"), directory, "current");
-  if (epoch !== null && epoch > 0) await writeEpoch(disk, directory, "current", 0);
-}
-
 /** Reads the epochs and writes nothing. Returns null if one is missing, or if they cannot be right. */
 export async function readWholeEpochs(
   disk: FileSystem,
@@ -96,8 +87,16 @@ function refusal(file: string, what: string): ZabraError {
  * Reads an epoch. Returns null only if the file is neither in the folder's list nor can be opened. Using
  * another number for an existing file would break a promise of this server.
  */
-async function readEpoch(fileSystem: FileSystem, directory: string, kind: EpochKind): Promise<number | null> {
-  const name = nameByKind[kind];
+function readEpoch(fileSystem: FileSystem, directory: string, kind: EpochKind): Promise<number | null> {
+  return readEpochFile(fileSystem, directory, nameByKind[kind]);
+}
+
+/** Like `readEpoch`, for any file that holds an epoch. */
+export async function readEpochFile(
+  fileSystem: FileSystem,
+  directory: string,
+  name: string,
+): Promise<number | null> {
   const isListed = (await listExisting(fileSystem, directory)).some((entry) => entry.name === name);
   let file: FileHandle;
   try {

@@ -29,7 +29,18 @@ export function snapshotZxid(name: string): { zxid: bigint; compression: Snapsho
   return zxid === null ? null : { zxid, compression };
 }
 
-const otherNames: ReadonlySet<string> = new Set(["acceptedEpoch", "currentEpoch", "initialize"]);
+/** Beside the snapshots: the currentEpoch from before the log directory was found missing (`lostLogs.ts`). */
+export const previousEpochName = "previousEpoch";
+/** Beside the logs: marks the directory that was created in place of the missing one. */
+export const replacementMarkerName = "replacement";
+
+const otherNames: ReadonlySet<string> = new Set([
+  "acceptedEpoch",
+  "currentEpoch",
+  "initialize",
+  previousEpochName,
+  replacementMarkerName,
+]);
 
 /** Whether a start, a purge or a learner depends on a file with this name. */
 export function isDataFile(name: string): boolean {

@@ -1,5 +1,11 @@
 import { errorText } from "../thrown.ts";
-import { logZxid, snapshotZxid, type SnapshotCompression } from "./fileNames.ts";
+import {
+  logZxid,
+  previousEpochName,
+  replacementMarkerName,
+  snapshotZxid,
+  type SnapshotCompression,
+} from "./fileNames.ts";
 import type { DirectoryEntry, FileSystem } from "./fileSystem.ts";
 import { ZabraError } from "../zabraError.ts";
 
@@ -37,6 +43,9 @@ export interface StorageFiles {
   readonly unfinished: string[];
   /** Whether the folder of the logs was missing and has been created. */
   readonly hasNewLogFolder: boolean;
+  /** Whether the files of `lostLogs.ts` exist. */
+  readonly hasPreviousEpoch: boolean;
+  readonly hasReplacementMarker: boolean;
 }
 
 /**
@@ -70,7 +79,14 @@ export async function findFiles(
   }
   snapshots.sort((a, b) => (a.zxid < b.zxid ? 1 : -1));
   logs.sort((a, b) => (a.zxid < b.zxid ? -1 : 1));
-  return { snapshots, logs, unfinished, hasNewLogFolder: foundLogs.isNew };
+  return {
+    snapshots,
+    logs,
+    unfinished,
+    hasNewLogFolder: foundLogs.isNew,
+    hasPreviousEpoch: snapshotEntries.some(({ name }) => name === previousEpochName),
+    hasReplacementMarker: logEntries.some(({ name }) => name === replacementMarkerName),
+  };
 }
 
 async function listOrMake(

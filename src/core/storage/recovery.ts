@@ -2,9 +2,9 @@ import { readableBytesMax } from "../readableBytes.ts";
 import { counterOf, formatHex } from "../../../protocol/longs.ts";
 import type { RecoveryEvents, SnapshotSink, TxnSink } from "./storageInterfaces.ts";
 import { datasyncMeanwhile } from "./awaitDatasync.ts";
-import { resetCurrentEpoch } from "./epochFiles.ts";
 import type { FileSystem } from "./fileSystem.ts";
 import { replayLogs } from "./logReplay.ts";
+import { reconcileCurrentEpoch } from "./lostLogs.ts";
 import { nameByContent, warnOfUnnamedSnapshot } from "./misnamedSnapshots.ts";
 import { nameFaults } from "./diskErrors.ts";
 import { SnapshotError } from "./snapshotError.ts";
@@ -64,8 +64,7 @@ export async function recover(
 ): Promise<Recovered> {
   const files = await findFiles(disk, folders, options.datadirAutocreate);
   const fileSystem = nameFaults(disk, "DISK_FAULT");
-  const hasLostData = files.hasNewLogFolder || files.snapshots.length + files.logs.length === 0;
-  if (hasLostData && options.mayBeFilled === true) await resetCurrentEpoch(disk, folders.snapshots);
+  if (options.mayBeFilled === true) await reconcileCurrentEpoch(disk, folders, files);
   for (const name of files.unfinished) await fileSystem.remove(`${folders.snapshots}/${name}`);
   const logs = await dropEmptyNewestLog(fileSystem, folders, files.logs, events);
   const { file, failed, cutCount } = await loadNewest(
