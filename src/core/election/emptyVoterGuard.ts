@@ -19,6 +19,8 @@ import { noVote, type Candidate } from "./vote.ts";
 export class EmptyVoterGuard {
   /** Whether some voter has been part of an epoch. */
   #hasSeenEpoch = false;
+  /** The same, not counting voters with a digest mismatch, whose votes hide their epoch. */
+  #hasSeenEpochNumber = false;
   /** Whether some voter has transactions, such as those of a standalone server. */
   #hasSeenData = false;
   /** Whether this process took part in the ensemble's first election. It has then forgotten nothing. */
@@ -30,6 +32,7 @@ export class EmptyVoterGuard {
   observe(sid: bigint, notification: Notification): void {
     const { zxid, peerEpoch } = notification;
     this.#hasSeenEpoch ||= showsEpoch(notification);
+    this.#hasSeenEpochNumber ||= peerEpoch > 0n;
     this.#hasSeenData ||= zxid > 0n;
     // A server with corrupt data sends the same zxid with epoch 0. An operator may still recover its data.
     if (zxid === -1n && peerEpoch === -1n) this.#withoutDatabase.add(sid);
@@ -44,8 +47,10 @@ export class EmptyVoterGuard {
   isActive(standing: Standing, { committed }: ElectionConfigs): boolean {
     const { sid, currentEpoch, lastLoggedZxid, hasOverride = false } = standing;
     if (currentEpoch !== 0n || hasOverride || this.#hasBootstrapped) return false;
-    // Data of epoch 0 comes from a standalone server, and not from an interrupted synchronization.
-    if (lastLoggedZxid !== 0n && !isAfterEpochZero(lastLoggedZxid)) return false;
+    if (lastLoggedZxid < 0n) return false;
+    // Data of epoch 0 comes from a standalone server. It is complete only until the ensemble has had a
+    // leader. After that, it may be a snapshot whose logs are lost.
+    if (lastLoggedZxid > 0n && !isAfterEpochZero(lastLoggedZxid) && !this.#hasSeenEpochNumber) return false;
     if (!committed.votingMembers.has(sid)) return false;
     return this.#hasSeenEpoch || this.#hasSeenData || lastLoggedZxid > 0n;
   }

@@ -40,8 +40,8 @@ describe("elections among several servers", () => {
     for (const seed of seeds) {
       const { net } = fresh(seed, 5);
       const early = net.voters.slice(0, 3);
-      // An empty server would wait for the late ones.
-      for (const voter of early) voter.zxid ||= 1n;
+      // A server that has never synchronized would wait for the late ones.
+      for (const voter of net.voters) voter.epoch++;
       for (const voter of early) net.start(voter);
       expect(
         net.run(settleMsMax, () => net.isSettled()),
@@ -63,6 +63,7 @@ describe("elections among several servers", () => {
       const { net, random } = fresh(seed, 5);
       for (const voter of net.voters) {
         voter.zxid++;
+        voter.epoch++;
         voter.isInDoubt = random.chance(0.6);
         net.start(voter);
       }

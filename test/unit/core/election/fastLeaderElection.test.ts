@@ -511,6 +511,13 @@ describe("fast leader election on an empty server", () => {
       expect(subject.election.awaitedVoters).to.deep.equal([3n]);
     });
 
+  it("abstains if only a snapshot from a standalone server is left and the other voter has an epoch", () => {
+    const subject = empty({ zxid: 9n });
+    subject.hear(1n, { zxid: 0x1_0000_0005n });
+    expect(decisionsAfterWait(subject)).to.deep.equal([]);
+    expect(subject.election.awaitedVoters).to.deep.equal([3n]);
+  });
+
   it("abstains after its first synchronization was interrupted", () => {
     const subject = empty({ zxid: 0x1_0000_0009n });
     subject.hear(1n, { zxid: 0x1_0000_0005n });
