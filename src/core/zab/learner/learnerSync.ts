@@ -94,6 +94,8 @@ export class LearnerSync {
     const version = this.#leaderConfig?.version ?? 0n;
     // The leader commits an inherited or initial configuration before UPTODATE, without a transaction.
     if (epochOf(version) !== this.#epoch || counterOf(version) === 0) return null;
+    // A configuration file can outlive the data, whose zxids then start over.
+    if (version === this.#state.configVersion) return null;
     return version > this.#received.committedZxid ? version : null;
   }
 

@@ -449,6 +449,12 @@ describe("a learner until it is up to date", () => {
       expect(subject.sync.proposedConfigVersion).to.equal(version);
     });
 
+    it("stays connected if it is the learner's committed configuration, as after the data was deleted", () => {
+      const subject = new Subject({ configVersion: version, lastLoggedZxid: 0n }).led();
+      subject.take(PacketType.DIFF, 0n).take(PacketType.NEWLEADER, zxidOf(2, 0), Buffer.from(text));
+      expect(subject.said().at(-1)).to.equal("ACK 200000000");
+    });
+
     it("does not activate it on UPTODATE while it is only proposed", () => {
       const subject = withProposal({ proposedConfigVersion: version });
       subject.take(PacketType.NEWLEADER, zxidOf(2, 0), Buffer.from(text)).said();
