@@ -87,6 +87,20 @@ describe("a server that finds no leader, with readonlymode.enabled", function ()
     return reader;
   }
 
+  it("reports its own local session as expired, so that the client can open a read-only one", async () => {
+    ensemble = await TestEnsemble.make(3, [], { "readonlymode.enabled": true, localSessionsEnabled: true });
+    await ensemble.start();
+    const [remaining, ...others] = ensemble.members;
+    const client = await open(remaining);
+    await client.connect();
+    const readOnly = serving(remaining);
+    await Promise.all([readOnly, ...others.map((member) => member.stop())]);
+
+    const resumed = await open(remaining);
+    expect(await resumed.connect(10_000, client.sessionId, client.password, true)).to.equal(true);
+    expect(resumed.sessionId).to.equal(0n);
+  });
+
   it("hides a write that was logged but not committed, and still stands for election with it", async () => {
     ensemble = await TestEnsemble.make(3, [], { "readonlymode.enabled": true, localSessionsEnabled: true });
     await ensemble.start();

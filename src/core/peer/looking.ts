@@ -5,6 +5,7 @@ import type { ElectionEffects, Standing } from "../election/electionEffects.ts";
 import { FastLeaderElection } from "../election/fastLeaderElection.ts";
 import type { Vote } from "../election/vote.ts";
 import type { QuorumConfig } from "../quorum/quorumConfig.ts";
+import type { ZooKeeperServer } from "../server/zooKeeperServer.ts";
 import type { CommitPoint } from "./commitPoint.ts";
 import { HeardConfigs } from "./heardConfigs.ts";
 import type { MasterFinder } from "./masterFinder.ts";
@@ -113,6 +114,11 @@ export class Looking {
       "this server's tree failed verification, so it waits for a voter with a good tree and all of its " +
       `transactions. Start all voters. To let this server lead with its tree, ${overrideText}`
     );
+  }
+
+  /** An established role has ended. */
+  onRoleOver(server: ZooKeeperServer): void {
+    this.#readOnly.onRoleOver(server);
   }
 
   /** A notification from `sid` has arrived. `act` must follow. */

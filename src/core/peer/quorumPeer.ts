@@ -384,6 +384,7 @@ export class QuorumPeer implements RoleOwner, LookingMember {
     this.#times.ended(server !== null);
     this.#commitPoint.onRoleOver();
     server?.endRole();
+    if (server !== null) this.#looking.onRoleOver(server);
     if (server !== null) this.#ports.door.closeDoor();
     if (this.#isStopped) return;
     if (this.#isAtRest) return this.#next();

@@ -16,6 +16,8 @@ export class ReadOnlyService {
   #beginMs = Number.POSITIVE_INFINITY;
   #server: ZooKeeperServer | null = null;
   #hasWarned = false;
+  /** The local sessions of the last established role, and of the read-only servers since then. */
+  readonly #endedSessionIds = new Set<bigint>();
 
   /** @param isEnabled If false, the service never begins. */
   constructor(isEnabled: boolean, tickTimeMs: number, ports: Pick<PeerPorts, "door" | "report">) {
@@ -26,6 +28,13 @@ export class ReadOnlyService {
   /** When `tick` has something to do, on the monotonic clock. */
   get nextDueMs(): number {
     return this.#beginMs;
+  }
+
+  /** An established role has ended, and its local sessions with it. */
+  onRoleOver(server: ZooKeeperServer): void {
+    if (this.#graceMs === Number.POSITIVE_INFINITY) return;
+    this.#endedSessionIds.clear();
+    this.#recordLocalSessions(server);
   }
 
   /** A search for a leader begins. It may replace one in progress. */
@@ -56,7 +65,8 @@ export class ReadOnlyService {
       "warn",
       "no leader is to be found: only reads are served, to clients that agree to that",
     );
-    this.#server = this.#ports.door.openDoor({ kind: "readOnly" }, "read-only");
+    const role = { kind: "readOnly", endedSessionIds: this.#endedSessionIds } as const;
+    this.#server = this.#ports.door.openDoor(role, "read-only");
   }
 
   /** The search is over, or the server stops. Clients have to look for a server again. */
@@ -64,7 +74,13 @@ export class ReadOnlyService {
     this.#beginMs = Number.POSITIVE_INFINITY;
     if (this.#server === null) return;
     this.#server.endRole();
+    this.#recordLocalSessions(this.#server);
     this.#server = null;
     this.#ports.door.closeDoor();
+  }
+
+  #recordLocalSessions({ localSessions }: ZooKeeperServer): void {
+    for (const { elements } of localSessions?.localBuckets() ?? [])
+      for (const { id } of elements) this.#endedSessionIds.add(id);
   }
 }

@@ -52,6 +52,8 @@ export interface LearnerRole {
 /** A member that finds no leader. It serves reads to clients that accept a read-only server. */
 export interface ReadOnlyRole {
   readonly kind: "readOnly";
+  /** The local sessions that ended with this server's previous role. No other server can know them. */
+  readonly endedSessionIds?: ReadonlySet<bigint>;
 }
 
 /** The connection to the leader. */

@@ -203,7 +203,8 @@ export class Connects {
     if (
       session === undefined &&
       role.kind === "readOnly" &&
-      !this.#sessionIds.hasIssued(connection.sessionId)
+      !this.#sessionIds.hasIssued(connection.sessionId) &&
+      role.endedSessionIds?.has(connection.sessionId) !== true
     )
       return connections.close(connection, globalSessionOnReadOnly);
     if (session !== undefined) session.timeoutMs = connection.sessionTimeoutMs;
