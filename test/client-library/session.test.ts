@@ -8,6 +8,7 @@ import {
 import { formatHex } from "../../protocol/longs.ts";
 import { startTestServer, type TestServer } from "../../src/testing/startTestServer.ts";
 import { rejection } from "./rejection.ts";
+import { patience } from "../support/patience.ts";
 
 const idOf = (zk: ZooKeeper): string => formatHex(zk.session.id);
 
@@ -98,7 +99,9 @@ describe("a session of the client library", () => {
 
   it("notices a server that has fallen silent", async () => {
     await using strict = await startTestServer({ config: { minSessionTimeout: 300 } });
-    await using quick = await connect(strict.connectString, { sessionTimeoutMs: 300 });
+    await using quick = await connect(strict.connectString, {
+      sessionTimeoutMs: Math.round(300 * patience()),
+    });
     const fault = await strict.fault({ do: "silence", times: 1 });
     const stat = await quick.exists("/");
     expect(stat?.version).to.equal(0);
