@@ -693,8 +693,10 @@ export class SimulatedProcess
   }
 
   #heardOf(sessionId: bigint): void {
+    // A session that is due may have to wait for its turn, and nothing revives it meanwhile.
+    if (this.#known === null || this.core?.sessions.get(sessionId)?.closing === true) return;
     this.#setClock();
-    this.#known?.onHeard(sessionId, this.#clock.monotonicMs);
+    this.#known.onHeard(sessionId, this.#clock.monotonicMs);
   }
 
   closeDoor(): void {
