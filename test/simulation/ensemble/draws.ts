@@ -27,8 +27,17 @@ export class Draws {
 
   /** Returns `usual` or, at the variation rate of the seed, one of `others`. */
   pick<T>(name: string, usual: T, ...others: T[]): T {
+    return this.#pickAt(this.#variationRate, name, usual, others);
+  }
+
+  /** A flag that is off by default and turns on much code of its own. Every seed that varies at all has it often. */
+  mode(name: string): boolean {
+    return this.#pickAt(this.#variationRate === 0 ? 0 : 0.45, name, false, [true]);
+  }
+
+  #pickAt<T>(rate: number, name: string, usual: T, others: readonly T[]): T {
     const random = this.#randomFor(name);
-    const drawn = random.chance(this.#variationRate) ? others[random.below(others.length)] : usual;
+    const drawn = random.chance(rate) ? others[random.below(others.length)] : usual;
     const value = name in this.#overrides ? ((this.#overrides[name] ?? usual) as T) : drawn;
     if (value !== usual) this.unusual.set(name, value);
     return value;

@@ -103,7 +103,7 @@ function drawServerOptions(
     tickTimeMs,
     juteLengthMax,
     auth: { superDigest, skipAcl },
-    localSessionsEnabled: draws.flag("localSessionsEnabled", false),
+    localSessionsEnabled: draws.mode("localSessionsEnabled"),
     localSessionsUpgradingEnabled: draws.flag("localSessionsUpgradingEnabled", true),
     minSessionTimeoutMs: tickTimeMs * draws.pick("minSessionTimeoutTicks", 2, 1),
     maxSessionTimeoutMs: tickTimeMs * draws.pick("maxSessionTimeoutTicks", 20, 3, 8),
@@ -174,7 +174,7 @@ function drawPeerOptions(
     observerReconnectDelayMs: draws.pick("observer.reconnectDelayMs", 0, 300),
     maxTimeToWaitForEpochMs: draws.pick("leader.maxTimeToWaitForEpoch", -1, 300),
     hasObserverMasters: draws.flag("observerMasterPort", true),
-    readOnlyModeEnabled: draws.flag("readonlymode.enabled", false),
+    readOnlyModeEnabled: draws.mode("readonlymode.enabled"),
   };
 }
 

@@ -114,6 +114,10 @@ export class ClientSession {
     return this.#pending.filter(({ onReply }) => onReply !== null).length;
   }
 
+  get isClosing(): boolean {
+    return this.#isClosing;
+  }
+
   get isPaused(): boolean {
     return this.#pausedUntilMs > this.#host.time.nowMs;
   }
@@ -198,6 +202,7 @@ export class ClientSession {
 
   /** Sends closeSession. The next connection begins a new session, whether or not a reply comes. */
   close(): void {
+    if (this.#isClosing) return;
     this.#isClosing = true;
     this.send({ type: OpCode.closeSession, body: {} }, () => this.reconnect());
   }

@@ -90,6 +90,13 @@ export class SimulatedClient implements Sender, SessionListener {
     this.#idleUntilMs = this.#host.time.nowMs + ms;
   }
 
+  /** Gives up its next connections as soon as it has sent on them. It may begin a new session first. */
+  flap(count: number): void {
+    this.#flapCount = count;
+    const isActive = this.session.state === "connected" && !this.session.isPaused;
+    if (isActive && this.random.chance(0.4)) this.#closeSession();
+  }
+
   /** Sends only pings for longer than its session timeout, and then one last write. */
   finish(): void {
     this.#phase = "finishing";
@@ -125,6 +132,7 @@ export class SimulatedClient implements Sender, SessionListener {
   #act(): void {
     const { session, random } = this;
     const { time, settings, history } = this.#host;
+    if (session.isClosing) return;
     if (session.isPaused || this.#idleUntilMs > time.nowMs) return this.#think(100);
     if (session.isReadOnly) return this.#useReadOnlyServer();
     if (!this.#isSynced || (this.#idleUntilMs > 0 && this.#phase === "busy")) return this.#sync();

@@ -256,6 +256,10 @@ export class Faults {
       muteClient: () => this.#hitClient("up"),
       deafenClient: () => this.#hitClient("down"),
       pauseClient: () => this.#hitClient("pause"),
+      flapClients: () => {
+        for (const client of this.#clients) client.flap(3 + random.below(10));
+        if (random.chance(0.5)) this.inject("slowLinks");
+      },
       badClient: () => sendBadFrames(this.#cluster),
       moveClients: () =>
         this.#clients.forEach(({ session }) =>
@@ -348,7 +352,7 @@ export class Faults {
       aimAtSync: aim("learnerSyncing", "connectionsLost", "killOne", "wipe", "killLeader"),
       aimAtReconfig: aim("reconfigPending", "replaceMembers", "replaceMembers", "joinAll", "changeRole"),
       aimAtSessionClose: aim("sessionClosing", "isolateClient", "pauseClient"),
-      aimAtResumption: aim("sessionResuming", "moveClients"),
+      aimAtResumption: aim("sessionResuming", "moveClients", "flapClients"),
       aimAtSnapshot: aim("snapshotting"),
       aimAtRepair: aim("repairing", "corruptOne"),
       aimAtDigestMismatch: aim("digestMismatch", "diverge"),
