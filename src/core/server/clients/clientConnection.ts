@@ -146,6 +146,8 @@ export class ClientConnection implements Watcher, Expiring {
   holdsTooMuch = false;
   /** Guessed passwords make the connection wait, whatever else is answered (`SuperPasswordGuesses`). */
   isHeldBack = false;
+  /** `out` waits for the session's lease, and is discarded if the connection closes first. */
+  isOutputHeld = false;
   readonly #queue = new Fifo<HeldRequest | WriteUnderWay>();
   #heldCount = 0;
   readonly #waiting: WaitingRequests;

@@ -121,6 +121,8 @@ export class Connections {
   close(connection: ClientConnection, reason: string): void {
     if (connection.phase === "closed") return;
     this.#state.taps.sessions?.disconnected(connection, reason);
+    // A held ConnectResponse or reply would tell the client that its session is alive.
+    if (connection.isOutputHeld) connection.out.clear();
     this.#forget(connection);
     this.#state.effects.close(connection, reason);
   }

@@ -152,7 +152,6 @@ export class SessionLeases {
         continue;
       }
       this.#atRisk.delete(connection);
-      if (risk.heldSinceMs !== null) connection.out.clear();
       this.#connections.close(connection, "session lease was not renewed");
     }
     this.#nextDueMs = Math.max(nextDueMs, now + renewalIntervalMs);
@@ -239,6 +238,7 @@ export class SessionLeases {
   }
 
   #hold(connection: ClientConnection, risk: AtRisk): void {
+    connection.isOutputHeld = true;
     risk.heldSinceMs ??= this.#state.clock.monotonicMs;
     if (connection.out.length <= heldBytesMax) return;
     risk.isPaused = true;
@@ -248,6 +248,7 @@ export class SessionLeases {
   #release(connection: ClientConnection, risk: AtRisk): void {
     risk.writtenMs = this.#state.clock.monotonicMs;
     risk.heldSinceMs = null;
+    connection.isOutputHeld = false;
     if (risk.isPaused && !connection.holdsTooMuch) this.#connections.unpause(connection);
     risk.isPaused = false;
   }

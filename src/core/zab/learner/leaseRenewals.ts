@@ -75,7 +75,6 @@ export class LeaseRenewals {
   #closeRejected(sessionId: bigint): void {
     const connection = this.#server.sessions.get(sessionId)?.connection ?? null;
     if (connection === null || connection.phase === "closing") return;
-    if (!connection.flushing) connection.out.clear();
     this.#server.connections.close(connection, "session is closing");
   }
 

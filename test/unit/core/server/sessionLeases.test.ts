@@ -105,6 +105,14 @@ describe("session leases on a learner", () => {
     expect(client.take()).to.deep.equal([]);
   });
 
+  it("discards held output when the connection closes for another reason", () => {
+    const { harness, client, commit } = setUpLearner();
+    harness.advance(3000);
+    expect(isServed(client)).to.equal(false);
+    commit(client.sessionId, { type: OpCode.closeSession, record: { paths2Delete: ["/lock"] } });
+    expect([client.closeReason, client.take()]).to.deep.equal(["session closed", []]);
+  });
+
   it("releases held replies once the leader has counted the touch", () => {
     const { harness, renewals, requests, client, respond } = setUpLearner();
     harness.advance(3400);
