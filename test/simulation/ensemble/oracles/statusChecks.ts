@@ -31,7 +31,10 @@ function serverPairs({
   const queuedCount = sum(sessions.buckets().map(({ elements }) => elements.size));
   return {
     "its connections": [held[0], connections.limits.count],
-    "its sessions that can expire": [queuedCount <= Math.max(sessions.count, sessions.localCount + sessions.globalCount), true],
+    "its sessions that can expire": [
+      queuedCount <= Math.max(sessions.count, sessions.localCount + sessions.globalCount),
+      true,
+    ],
     "its data watches": [
       sum(byPath.map(([path]) => watches.data.watchersOf(path).filter(([{ stale }]) => !stale).length)),
       sum(watchers.map((watcher) => watches.data.countOf(watcher))),

@@ -137,7 +137,10 @@ class RandomRequests {
     const isMixed = this.#random.chance(0.02);
     const ops = Array.from({ length: this.#random.below(4) }, () =>
       (isMixed ? this.#random.chance(0.5) : isRead)
-        ? { type: this.#oneOf([OpCode.getData, OpCode.getChildren]), body: { path: this.#path(), watch: false } }
+        ? {
+            type: this.#oneOf([OpCode.getData, OpCode.getChildren]),
+            body: { path: this.#path(), watch: false },
+          }
         : this.#write(true),
     );
     const body = ops.map(({ type, body: record }) => ({ type, record }));
