@@ -273,6 +273,13 @@ export class EnsembleRun implements ProcessHost, ClientHost, WorkloadHost {
       }
       this.#model.onSynchronized(sid);
     },
+    onReadOnly: (sid, lastZxid) => {
+      if (lastZxid > 0n && !this.history.isCommitted(lastZxid))
+        this.violatedUnless(
+          this.lastReleaseExcuse([sid]),
+          `server ${sid} serves reads at the uncommitted ${hex(lastZxid)}`,
+        );
+    },
     onProposed: (leaderSid, zxid, data, request) => {
       if (zxid > this.#newestProposedZxid) this.#newestProposedZxid = zxid;
       const proposedMs = this.time.nowMs;

@@ -31,6 +31,8 @@ export type RareState =
 export interface ProcessObserver {
   /** The server leads, follows or observes from now on. `epoch` is null unless it leads. */
   onServing(sid: bigint, epoch: number | null, lastZxid: bigint): void;
+  /** The server answers reads without a quorum from now on. */
+  onReadOnly(sid: bigint, lastZxid: bigint): void;
   onProposed(sid: bigint, zxid: bigint, data: Uint8Array, request: WriteRequest): void;
   /**
    * A transaction has taken effect in its tree, after `previousZxid` or, if that is null, after a snapshot. `isCommitted`:
@@ -49,6 +51,7 @@ export interface ProcessObserver {
 /** For tests that have checks of their own. */
 export const ignoringObserver: ProcessObserver = {
   onServing: () => undefined,
+  onReadOnly: () => undefined,
   onProposed: () => undefined,
   onApplied: () => undefined,
   onDigestMismatch: () => undefined,

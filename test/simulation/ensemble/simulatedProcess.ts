@@ -661,7 +661,8 @@ export class SimulatedProcess
     const { tree, timeouts, lastZxid } = data;
     this.#host.trace(sid, `serves as ${mode} at ${lastZxid.toString(16)}`);
     const epoch = role.kind === "leader" ? Number(role.epochZxid >> 32n) : null;
-    if (role.kind !== "readOnly") this.#host.observer.onServing(sid, epoch, lastZxid);
+    if (role.kind === "readOnly") this.#host.observer.onReadOnly(sid, lastZxid);
+    else this.#host.observer.onServing(sid, epoch, lastZxid);
     const state = { tree, timeouts, lastZxid, log: this, metrics: this.#metrics };
     const core = new ZooKeeperServer(options, state, this, this.#clock, () => this.#random.next(), role);
     this.core = core;
