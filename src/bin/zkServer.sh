@@ -58,7 +58,7 @@ check_folders() {
     kind=data
     [ "$key" = dataDir ] || kind=txnlog
     if [ -n "$folder" ] && [ ! -d "$folder/version-2" ]; then
-      fail "ZooKeeper $kind directory is missing at $folder: there is no version-2; correct $key, or run zkServer-initialize.sh"
+      fail "ZooKeeper $kind directory is missing at $folder: there is no version-2; correct $key or mount its volume. For a new installation, run zkServer-initialize.sh. Do not run it after replacing a member's disk: the ensemble can lose acknowledged writes"
     fi
   done
 }

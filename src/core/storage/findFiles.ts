@@ -51,15 +51,21 @@ export interface StorageFiles {
 /**
  * Lists both folders and creates missing ones. Throws ZabraError with exit code 3 if a folder cannot be
  * used.
+ *
+ * @param beforeNewLogFolder Runs before a separate log directory is created for a server with a currentEpoch.
  */
 export async function findFiles(
   fileSystem: FileSystem,
   folders: StorageFolders,
   datadirAutocreate: boolean,
+  beforeNewLogFolder?: () => Promise<void>,
 ): Promise<StorageFiles> {
   const apart = folders.logs !== folders.snapshots;
   const found = await listOrMake(fileSystem, folders.snapshots, datadirAutocreate);
-  const foundLogs = apart ? await listOrMake(fileSystem, folders.logs, datadirAutocreate) : found;
+  const hasEpoch = found.entries.some(({ name }) => name === "currentEpoch");
+  const foundLogs = apart
+    ? await listOrMake(fileSystem, folders.logs, datadirAutocreate, hasEpoch ? beforeNewLogFolder : undefined)
+    : found;
   const snapshotEntries = found.entries;
   const logEntries = foundLogs.entries;
   if (apart) refuseMixed(snapshotEntries, logEntries, folders);
@@ -93,6 +99,7 @@ async function listOrMake(
   fileSystem: FileSystem,
   directory: string,
   datadirAutocreate: boolean,
+  beforeCreate?: () => Promise<void>,
 ): Promise<{ readonly entries: DirectoryEntry[]; readonly isNew: boolean }> {
   const entries = await listFolder(fileSystem, directory);
   if (entries !== null) return { entries, isNew: false };
@@ -104,6 +111,7 @@ async function listOrMake(
       { code: "MISSING_FOLDER" },
     );
   }
+  if (beforeCreate !== undefined) await beforeCreate();
   try {
     await fileSystem.makeDirectory(directory);
   } catch (error) {

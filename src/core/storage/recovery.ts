@@ -4,7 +4,7 @@ import type { RecoveryEvents, SnapshotSink, TxnSink } from "./storageInterfaces.
 import { datasyncMeanwhile } from "./awaitDatasync.ts";
 import type { FileSystem } from "./fileSystem.ts";
 import { replayLogs } from "./logReplay.ts";
-import { reconcileCurrentEpoch } from "./lostLogs.ts";
+import { findMemberFiles } from "./lostLogs.ts";
 import { nameByContent, warnOfUnnamedSnapshot } from "./misnamedSnapshots.ts";
 import { nameFaults } from "./diskErrors.ts";
 import { SnapshotError } from "./snapshotError.ts";
@@ -62,9 +62,9 @@ export async function recover(
   events: RecoveryEvents,
   inflater: () => Inflater,
 ): Promise<Recovered> {
-  const files = await findFiles(disk, folders, options.datadirAutocreate);
+  const find = options.mayBeFilled === true ? findMemberFiles : findFiles;
+  const files = await find(disk, folders, options.datadirAutocreate);
   const fileSystem = nameFaults(disk, "DISK_FAULT");
-  if (options.mayBeFilled === true) await reconcileCurrentEpoch(disk, folders, files);
   for (const name of files.unfinished) await fileSystem.remove(`${folders.snapshots}/${name}`);
   const logs = await dropEmptyNewestLog(fileSystem, folders, files.logs, events);
   const { file, failed, cutCount } = await loadNewest(
@@ -85,7 +85,7 @@ export async function recover(
       `${folders.snapshots} has only a snapshot that was cut short during the first start: the server begins with an empty tree`,
       { code: "TORN_LOG" },
     );
-  if (loaded !== null && loaded > 0n && files.hasNewLogFolder) warnOfNewLogFolder(folders, loaded, events);
+  if (loaded !== null && files.hasNewLogFolder) warnOfNewLogFolder(folders, loaded, events);
   const hadInitializeFile = await takeInitializeFile(fileSystem, folders);
   if (loaded === null) {
     const isDatabase = logs.length > 0 || hadInitializeFile || mayBeginEmpty(folders, options, events);

@@ -1,4 +1,4 @@
-import { accessSync, constants, statSync } from "node:fs";
+import { accessSync, constants, existsSync, statSync } from "node:fs";
 import { dirname, join, resolve } from "node:path";
 import { errorCode } from "../../core/thrown.ts";
 import { ZabraError } from "../../core/zabraError.ts";
@@ -24,6 +24,16 @@ export function checkReach(settings: Settings, dataDir: string, stat = statSync)
   }
 }
 
+/** A member recognizes lost logs only by their missing directory, so creating it would hide the loss. */
+function adviseOnMissing({ ensemble, disk }: ServerConfig): string {
+  const snapshots = join(disk.dataDir, "version-2");
+  if (ensemble === null || !existsSync(join(snapshots, "currentEpoch"))) return "create it";
+  return (
+    `mount its volume. If the logs are lost, move the files out of ${snapshots} before you create the ` +
+    "directory. Otherwise this member votes without its logs, and the ensemble can lose acknowledged writes"
+  );
+}
+
 function checkFolder(config: ServerConfig, settings: Settings, key: string, folder: string): void {
   const where = place(settings, key, folder);
   for (const path of [folder, join(folder, "version-2")]) {
@@ -31,7 +41,7 @@ function checkFolder(config: ServerConfig, settings: Settings, key: string, fold
     if (kind === "other")
       throw unusable(`${where}: ${path} is not a folder`, `name another folder for ${key}`);
     if (kind === "missing" && !config.disk.datadirAutocreate) {
-      throw unusable(`${where}: ${path} is missing and datadir.autocreate is false`, "create it");
+      throw unusable(`${where}: ${path} is missing and datadir.autocreate is false`, adviseOnMissing(config));
     }
   }
   const relative =

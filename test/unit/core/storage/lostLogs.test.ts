@@ -1,7 +1,6 @@
 import { expect } from "chai";
 import { readWholeEpochs, writeEpoch } from "../../../../src/core/storage/epochFiles.ts";
-import { findFiles } from "../../../../src/core/storage/findFiles.ts";
-import { reconcileCurrentEpoch } from "../../../../src/core/storage/lostLogs.ts";
+import { findMemberFiles } from "../../../../src/core/storage/lostLogs.ts";
 import { replaceText } from "../../../../src/core/storage/replaceFile.ts";
 import { SimulatedDisk } from "../../../simulation/simulatedDisk.ts";
 
@@ -14,8 +13,7 @@ describe("the currentEpoch of a member whose log directory was missing", () => {
 
   /** Starts with this log directory, and returns currentEpoch. */
   async function start(logs: string): Promise<number | undefined> {
-    const folders = { snapshots, logs };
-    await reconcileCurrentEpoch(disk, folders, await findFiles(disk, folders, true));
+    await findMemberFiles(disk, { snapshots, logs }, true);
     return (await readWholeEpochs(disk, snapshots))?.current;
   }
 

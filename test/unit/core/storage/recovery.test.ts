@@ -353,6 +353,25 @@ describe("recovery and its folders", () => {
       );
     }));
 
+  it("warns of a missing log directory if the only snapshot is snapshot.0", () =>
+    split(async (data, log) => {
+      for (const name of readdirSync(data)) if (name !== "snapshot.0") rmSync(join(data, name));
+      rmSync(log, { recursive: true });
+      expect((await start(data, log)).warnings.join()).to.include("was missing");
+    }));
+
+  it("resets currentEpoch even if the first start without the log directory fails", () =>
+    split(async (data, log) => {
+      writeFileSync(join(data, "currentEpoch"), "3");
+      rmSync(log, { recursive: true });
+      const obstacle = join(data, "previousEpoch.tmp");
+      mkdirSync(obstacle);
+      expect((await start(data, log, { mayBeFilled: true })).error).to.include({ code: "DISK_FAULT" });
+      rmSync(obstacle, { recursive: true });
+      expect((await start(data, log, { mayBeFilled: true })).error).to.equal(null);
+      expect(readFileSync(join(data, "currentEpoch"), "utf8")).to.equal("0");
+    }));
+
   it("starts with an empty database if the first start has left only an incomplete snapshot.0", () =>
     split(async (data) => {
       const folder = join(data, "../new/version-2");

@@ -315,6 +315,16 @@ describe("loadConfig", () => {
       expect(origins.get("clientPort")).to.equal("--port");
     });
 
+    it("does not advise creating an empty log directory for a member with data", () => {
+      mkdirSync(join(folder, "data", "version-2"), { recursive: true });
+      writeFileSync(join(folder, "data", "myid"), "1");
+      const servers = [1, 2, 3].map((sid) => `server.${sid}=127.0.0.1:288${sid}:388${sid}\n`).join("");
+      const text = `${servers}initLimit=5\nsyncLimit=2\ndataLogDir=${folder}/logs\ndatadir.autocreate=false\n`;
+      expect(failure(text).advice).to.equal("create it");
+      writeFileSync(join(folder, "data", "version-2", "currentEpoch"), "3");
+      expect(failure(text).advice).to.match(/^mount its volume\..*can lose acknowledged writes$/);
+    });
+
     it("ZOO_DATADIR_AUTOCREATE_DISABLE as the start script sets it", () => {
       expect(() => load("", { env: { ZOO_DATADIR_AUTOCREATE_DISABLE: "1" } })).to.throw(
         /autocreate is false/,
