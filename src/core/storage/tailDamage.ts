@@ -183,3 +183,8 @@ export function judgeTail(end: LogEnd, tail: TailFindings): TailVerdict {
       return "damaged";
   }
 }
+
+/** Like `judgeTail`, but a complete record with a wrong length is damage, as it is for a member. */
+export function judgeTailStrictly(end: LogEnd, tail: TailFindings): TailVerdict {
+  return tail.hasWrongLength ? "damaged" : judgeTail(end, tail);
+}

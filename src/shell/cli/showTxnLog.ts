@@ -4,7 +4,7 @@ import { JuteReader } from "../../../protocol/jute/reader.ts";
 import { formatHex } from "../../../protocol/longs.ts";
 import { describeEnd } from "../../core/storage/txnLogFormat.ts";
 import { readLog, type LogScan } from "../../core/storage/logReader.ts";
-import { judgeTail } from "../../core/storage/tailDamage.ts";
+import { judgeTailStrictly } from "../../core/storage/tailDamage.ts";
 import { errorText } from "../../core/thrown.ts";
 import { readTxn } from "../../core/writes/txnOp.ts";
 import { nodeFileSystem } from "../disk/nodeFileSystem.ts";
@@ -66,7 +66,7 @@ async function printLog(path: string, json: boolean, output: LineOutput): Promis
         );
       }
     });
-    const verdict = judgeTail(scan.end, scan.tail);
+    const verdict = judgeTailStrictly(scan.end, scan.tail);
     output.line(json ? JSON.stringify(endRow(scan, verdict)) : endLine(scan, verdict));
     return verdict !== "damaged" && unreadable === 0;
   } catch (error) {

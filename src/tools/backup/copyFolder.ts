@@ -7,7 +7,7 @@ import { createGzip } from "node:zlib";
 import { snapshotZxid } from "../../core/storage/fileNames.ts";
 import { hasCode } from "../../core/storage/fileSystem.ts";
 import type { StorageFolders } from "../../core/storage/findFiles.ts";
-import { judgeTail } from "../../core/storage/tailDamage.ts";
+import { judgeTailStrictly } from "../../core/storage/tailDamage.ts";
 import { ZabraError } from "../../core/zabraError.ts";
 import { nodeFileSystem } from "../../shell/disk/nodeFileSystem.ts";
 import { sayProgress } from "../transfer/progressLine.ts";
@@ -80,12 +80,11 @@ async function copyLog(from: string, to: string): Promise<void> {
 async function goodEnd(path: string): Promise<number> {
   for (let before = -1; ;) {
     const scan = await scanLog(path, recordBytesMax, () => undefined);
-    if (judgeTail(scan.end, scan.tail) !== "damaged") return scan.goodEnd;
+    if (judgeTailStrictly(scan.end, scan.tail) !== "damaged") return scan.goodEnd;
     // A server that writes meanwhile looks like damage, but not twice at the same place.
     if (scan.goodEnd === before)
       throw new ZabraError(
-        `${path} is damaged at offset ${scan.goodEnd}, with whole transactions behind: look at it with zabra txnlog, and ` +
-          "back up another member",
+        `${path} is damaged at offset ${scan.goodEnd}: inspect it with zabra txnlog, and back up another member`,
         "",
         { code: "FAILED" },
       );

@@ -95,6 +95,8 @@ export interface Rehearsal {
   readonly snapshotZxid: bigint | null;
   /** The transaction at which the tree does not fit its digest at last. Null if it fits. */
   readonly unfitZxid: string | null;
+  /** Whether transactions may be missing after a torn log, and no later digest rules that out. */
+  readonly hasPossibleGap: boolean;
 }
 
 /**
@@ -140,5 +142,6 @@ export async function rehearseStart(place: DataPlace, steps: readonly RepairStep
     lastZxid,
     snapshotZxid,
     unfitZxid: refusal === null && !loader.fitsDigest ? (unfitZxid ?? formatHex(lastZxid)) : null,
+    hasPossibleGap: loader.hasPossibleGap,
   };
 }

@@ -137,11 +137,17 @@ const missedSnapshot: FindingForm = {
   next: "look for a good copy of it first: with that, the server may start and lose nothing",
 };
 
+const possibleGapLoss =
+  "not known: a new epoch follows a torn log, and no digest confirms that the log is complete. A member " +
+  "therefore takes a snapshot from the leader";
+
 /** Returns what the server would warn of. A server that runs writes the end of its log just now. */
-export function warningFindings({ warnings, refusal }: Rehearsal, isRunning: boolean): Finding[] {
+export function warningFindings(start: Rehearsal, isRunning: boolean): Finding[] {
+  const { warnings, refusal, hasPossibleGap } = start;
   return warnings.flatMap(({ message, reason: cause = message, code, file }) => {
     let form = code && warningForms[code];
     if (isRunning && code === "TORN_LOG") return [];
+    if (hasPossibleGap && code === "TORN_LOG") form = { ...warningForms.TORN_LOG, loss: possibleGapLoss };
     if (refusal !== null && code === "DAMAGED_SNAPSHOT") {
       if (refusal instanceof ZabraError && refusal.file === file) return [];
       form = missedSnapshot;

@@ -18,6 +18,7 @@ import { expect } from "chai";
 import { connect, type ZooKeeper } from "../../../src/client/node/nodeClient.ts";
 import { startServer, type StartedServer } from "../../../src/index.ts";
 import { goodBackups } from "../../support/badBackups.ts";
+import { goldenDiskPath } from "../../support/goldenDisk.ts";
 import { runTool, startTool } from "../toolProgram.ts";
 
 /** SHA-1 of super:secret, as zoo.cfg has it. */
@@ -155,6 +156,13 @@ describe("zabra backup and zabra restore", function () {
     expect(taken.code, taken.stderr).to.equal(0);
     expect((await runTool("export", backups)).stdout).to.include('"/app"');
     await apart.stop();
+  });
+
+  it("reject a log whose last record is complete but has a wrong length", async () => {
+    const data = goldenDiskPath("damaged_len_beyond/data");
+    const { code, stderr } = await runTool("backup", backups, "--from", data);
+    expect(code).to.equal(1);
+    expect(stderr).to.include("is damaged at offset");
   });
 
   it("keep the backup that was just taken, although an older one is named after a time to come", async () => {

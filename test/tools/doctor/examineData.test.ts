@@ -1,6 +1,12 @@
 import { cpSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { expect } from "chai";
+import { zxidOf } from "../../../protocol/longs.ts";
+import { OpCode } from "../../../protocol/opcodes.ts";
+import { encodeTxn } from "../../../protocol/records/txnBody.ts";
+import { LogWriter } from "../../../src/core/storage/logWriter.ts";
+import { nodeFileSystem } from "../../../src/shell/disk/nodeFileSystem.ts";
+import { appendTxn } from "../../support/appendTxn.ts";
 import { startServer } from "../../../src/index.ts";
 import { connect } from "../../../src/client/node/nodeClient.ts";
 import { goldenDiskPath, goldenDiskSets, version2Folders, withCopy } from "../../support/goldenDisk.ts";
@@ -47,6 +53,21 @@ describe("the doctor's judgement of data", function () {
     const { findings, state } = await examine(goldenDiskPath("damaged_torn_cut/data"));
     expect(only(findings, "torn-log")).to.include({ weight: "note", loss: "nothing that was acknowledged" });
     expect(state).to.equal("10 znodes up to 0x6");
+  });
+
+  it("does not call a torn end harmless if a new epoch without digests follows it", async () => {
+    await withCopy("damaged_torn_cut/data", async (folder) => {
+      const header = { clientId: 1n, cxid: 1, zxid: zxidOf(1, 1), time: 1n, type: OpCode.error };
+      const body = encodeTxn({ header, op: { type: OpCode.error, record: { err: -101 } }, digest: null });
+      const log = new LogWriter(
+        nodeFileSystem,
+        { directory: join(folder, "version-2"), preAllocBytes: 0, forceSync: true, sizeLimitBytes: 0 },
+        { onSynced: () => undefined, onFatal: (error) => expect.fail(error.message) },
+      );
+      appendTxn(log, header.zxid, body);
+      await log.close();
+      expect(only((await examine(folder)).findings, "torn-log").loss).to.match(/^not known/);
+    });
   });
 
   it("tells of a damaged snapshot that older files replace", async () => {

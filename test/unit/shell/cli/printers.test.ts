@@ -74,6 +74,12 @@ describe("zabra txnlog", () => {
     expect(damaged.lines).to.have.lengthOf(1 + 4 + 1 + 1 + 57 + 1);
   });
 
+  it("reports a complete record with a wrong length as damage", async () => {
+    const { exitCode, lines } = await print(runTxnlog, [log("damaged_len_beyond")], false);
+    expect(exitCode).to.equal(1);
+    expect(lines.at(-1)).to.include("damaged at offset");
+  });
+
   it("asks for files if it gets a folder", async () => {
     for (const run of [runTxnlog, runSnapshot]) {
       const { exitCode, lines } = await print(run, [tmpdir()], false);
