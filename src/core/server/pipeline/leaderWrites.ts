@@ -214,8 +214,7 @@ export class LeaderWrites implements Writes, ExpirySink<ClientConnection> {
   }
 
   /**
-   * Submits a write that a learner has sent, for one of its clients or for itself. A request that cannot be
-   * decoded gets no answer. The client would also wait in vain with Apache's leader.
+   * Submits a write that a learner has sent, for one of its clients or for itself.
    *
    * @param confirmedTicket See `SessionValidator.isLateUpgrade`.
    */
@@ -249,6 +248,11 @@ export class LeaderWrites implements Writes, ExpirySink<ClientConnection> {
     this.#judgeSession(session, session?.closing === true ? ErrorCode.SESSIONMOVED : ownerError, 0);
     if (isLateUpgrade) submission.sessionError = ErrorCode.SESSIONEXPIRED;
     this.#reader.resetWithin(body);
+    if (this.#writes.submit(submission, this.#reader, cxid, null, clock.monotonicMs, 0) !== null) return;
+    // DIFFERS: Apache ZooKeeper drops a request that cannot be decoded, so its client waits until it times
+    // out. An empty multi becomes an error transaction, from which the learner makes its reply.
+    submission.type = OpCode.multi;
+    this.#reader.reset(none, 0, 0);
     this.#writes.submit(submission, this.#reader, cxid, null, clock.monotonicMs, 0);
   }
 

@@ -137,6 +137,13 @@ describe("requests from a session's previous server", () => {
     expect(leaderAfterMove().forward(follower, 1, OpCode.multi)).to.deep.equal(moved);
   });
 
+  it("get an error transaction if they cannot be decoded, like those from its present server", () => {
+    const truncated = Uint8Array.of(0, 0);
+    expect(leaderAfterMove().forward(follower, 1, OpCode.create, truncated)).to.deep.equal(moved);
+    const outcome = leaderAfterMove().forward(otherFollower, 1, OpCode.create, truncated);
+    expect(outcome).to.deep.equal(errorOp(ErrorCode.MARSHALLINGERROR));
+  });
+
   it("do not reclaim the session with a createSession", () => {
     expect(leaderAfterMove().forward(follower, 1, OpCode.createSession, timeout)).to.deep.equal(moved);
   });
