@@ -15,19 +15,31 @@ const { values } = parseArgs({
     only: { type: "string", default: "" },
   },
 });
+const crashes = [
+  "killLeader",
+  "killTwo",
+  "killAll",
+  "restartAllAtOnce",
+  "powerLoss",
+  "killTwice",
+  "leapfrog",
+  "falseStart",
+];
 const firstSeed = Number(values.seed);
 const seedsMax = Number(values.seeds);
 const takeMemoriesBack = reuseMemories();
 
 /** Returns the first seed that shows the fault, and how; null if none does. */
-async function find(mutant: Mutant): Promise<string | null> {
+async function find(name: string, mutant: Mutant): Promise<string | null> {
   const { patches } = mutant;
   const entry = resolve("test", "simulation", "ensemble", "ensembleRun.ts");
   const { EnsembleRun } =
     patches === undefined ? unpatched : await importBundled<typeof unpatched>(entry, patches);
   for (let seed = firstSeed; seed < firstSeed + seedsMax; seed++) {
     takeMemoriesBack();
-    const run = new EnsembleRun({ seed, mutant, kinds: mutant.kinds ?? [] });
+    // Most bugs of the disk and the log need crashes, so every other seed has only those.
+    const hasOnlyCrashes = seed % 2 === 0 && !name.startsWith("general:");
+    const run = new EnsembleRun({ seed, mutant, kinds: mutant.kinds ?? (hasOnlyCrashes ? crashes : []) });
     try {
       const { violations } = await run.run();
       if (violations.length > 0) return `seed ${seed}: ${violations[0]}`;
@@ -43,7 +55,7 @@ let passed = 0;
 const notFound: string[] = [];
 for (const [name, mutant] of Object.entries(mutants)) {
   if (!name.includes(values.only)) continue;
-  const found = await find(mutant);
+  const found = await find(name, mutant);
   if (found === null) notFound.push(name);
   else passed++;
   process.stdout.write(`${name}: ${found ?? "NOT FOUND"}\n`);

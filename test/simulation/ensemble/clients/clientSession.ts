@@ -265,13 +265,18 @@ export class ClientSession {
   }
 
   /** A healthy ensemble disconnects nobody, unless a limit is set that is meant to. */
-  #judgeDisconnect(how: string): void {
+  #judgeDisconnect(how: "times out" | "is disconnected"): void {
     const { settings, quietSinceMs, time } = this.#host;
     const { largeRequestThresholdBytes, requestThrottle } = settings.server;
     const hasLimits = largeRequestThresholdBytes > 0 || requestThrottle.maxRequests > 0;
     const isQuiet = this.#connectedMs >= quietSinceMs || time.nowMs > quietSinceMs + 2 * this.timeoutMs;
+    // A leader of the last release does not answer a write that it cannot decode.
+    const excuse = this.#host.lastReleaseExcuse([this.#host.history.newestLeaderSid]);
     if (isQuiet && !hasLimits && !this.#isClosing && !this.#expectsClose)
-      this.#host.violated(`${this.name} ${how} on server ${this.sid}, although no fault is in effect`);
+      this.#host.violatedUnless(
+        how === "times out" ? excuse : null,
+        `${this.name} ${how} on server ${this.sid}, although no fault is in effect; requests in flight: ${this.#pending.map(({ type }) => type).join(" ") || "none"}`,
+      );
   }
 
   // ---- requests ---------------------------------------------------------------------------------------------

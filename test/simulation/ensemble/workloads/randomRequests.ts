@@ -59,7 +59,7 @@ class RandomRequests {
     if (random.chance(0.005)) return this.#unsupported();
     const roll = random.next();
     const request = roll < 0.45 ? this.#write() : roll < 0.6 ? this.#multi() : this.#read();
-    return random.chance(0.01) ? { ...request, cutBytes: 1 + random.below(6), mayDisconnect: true } : request;
+    return random.chance(0.01) ? { ...request, cutBytes: 1 + random.below(6) } : request;
   }
 
   #oneOf<T>(values: readonly T[]): T {
