@@ -298,6 +298,9 @@ export class SimulatedClient implements Sender, SessionListener {
         return wasMemoryShort || (prep.enforceQuota && settings.bounds.hasQuotas);
       case ErrorCode.EPHEMERALONLOCALSESSION:
         return localSessionsEnabled && !localSessionsUpgradingEnabled;
+      case ErrorCode.MARSHALLINGERROR:
+        // The last release may reply with the error of an earlier request that had the same xid.
+        return this.#host.lastReleaseExcuse([this.session.sid]) !== null;
       case ErrorCode.SESSIONEXPIRED:
         return true;
       default:

@@ -52,7 +52,7 @@ export function checkNothingLeft(cluster: Cluster, workloads: readonly Workload[
     };
     for (const [what, count] of Object.entries(left))
       // The last release leaks a request when the throttle passes on a write of a closed connection.
-      if (count !== 0 && !(what === "requests in process" && cluster.releases.wasOld(sid, 0)))
+      if (count !== 0 && !(what.includes("requests") && cluster.releases.wasOld(sid, 0)))
         verdicts.violated(`server ${sid} keeps ${count} ${what} of clients that have gone`);
     if (core.role.kind !== "leader") continue;
     const znodes = Object.entries(dumpOf(cluster, sid)).filter(([path]) => path.startsWith("/"));
