@@ -27,7 +27,7 @@ interface QuorumSpan {
  *     propose(7) propose(8) propose(9)      ack(sid, 8): sid has 7 and 8 on disk      commit(7) commit(8)
  *
  * A reconfiguration changes the quorum. While it is in flight, proposals need a quorum of both
- * configurations. Later ones only need a quorum of the new one.
+ * configurations. Once it is committed, all later ones only need a quorum of the new one.
  */
 export class LeaderBroadcast<P extends Proposed> {
   readonly #commit: (proposal: P) => void;
@@ -61,7 +61,7 @@ export class LeaderBroadcast<P extends Proposed> {
     return this.#ackedZxidBySid.get(sid) ?? null;
   }
 
-  /** Sets the quorum for the proposals from `fromZxid` on. No earlier proposal has such a zxid. */
+  /** Sets the quorum for the proposals from `fromZxid` on. */
   useQuorum(quorum: QuorumVerifier, fromZxid: bigint): void {
     const last = this.#spans[this.#spans.length - 1];
     assert(fromZxid >= last.fromZxid, "a quorum was changed for proposals that an earlier one decides on");

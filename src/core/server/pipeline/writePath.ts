@@ -118,9 +118,8 @@ export class WritePath {
     return this.#broadcast.outstanding();
   }
 
-  /** Sets the quorum that decides on the proposals from `fromZxid` on; by default on all future ones. */
-  useQuorum(quorum: QuorumVerifier, fromZxid = this.prep.lastZxid + 1n): void {
-    assert(fromZxid >= this.prep.lastZxid, "the quorum was changed for proposals already in flight");
+  /** Sets the quorum that decides on the proposals from `fromZxid` on, none of which is committed. */
+  useQuorum(quorum: QuorumVerifier, fromZxid: bigint): void {
     this.#broadcast.useQuorum(quorum, fromZxid);
   }
 

@@ -157,7 +157,9 @@ export class CommitFeed {
       this.#proposeOutstanding(learner, zxid);
     }
     const writePath = this.#server()?.writePath;
-    writePath?.useQuorum(this.#reconfigurations.quorum);
+    // The proposals in flight must not wait for the old quorum, whose voters may leave now. No later leader
+    // can be elected without the new quorum.
+    writePath?.useQuorum(this.#reconfigurations.quorum, zxid + 1n);
     if (designatedLeader !== this.#sid) writePath?.stopCommitting();
     const toParticipants = ActivateInfo.encode({ designatedLeader });
     const toObservers = InformAndActivate.encode({ designatedLeader, txn: data });

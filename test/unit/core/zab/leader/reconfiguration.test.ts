@@ -118,6 +118,17 @@ describe("a leader whose ensemble is reconfigured", () => {
     expect(subject.core.server.lastProcessedZxid).to.equal(firstWrite + 2n);
   });
 
+  it("commits the writes that were proposed during a change without the voters that it removes", () => {
+    const { subject, two } = changeable();
+    const four = subject.learner(4n);
+    ask(subject, { newMembers: [line(1), line(4)].join(",") });
+    subject.write("/during");
+    subject.core.logged(firstWrite + 1n);
+    subject.send(four, PacketType.ACK, firstWrite + 1n);
+    subject.send(two, PacketType.ACK, firstWrite);
+    expect(subject.core.server.lastProcessedZxid).to.equal(firstWrite + 1n);
+  });
+
   describe("while a learner is syncing", () => {
     /** Server 4 receives its data slowly. A write, a reconfiguration and another write are in flight. */
     function withSyncingLearner(startsFirst: boolean): ReturnType<typeof changeable> & {
