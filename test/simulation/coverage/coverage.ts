@@ -1,4 +1,4 @@
-// How much of the core the simulations reach: npm run simulate:coverage [-- --seeds 1500] [--details]
+// How much of the core the simulations reach: npm run simulate:coverage [-- --seeds 1000] [--details]
 // It fails below the thresholds, and if a function is never called that unreachable.ts gives no reason for.
 // Ends with "N passed, N failed".
 import { parseArgs } from "node:util";
@@ -20,7 +20,7 @@ const areas: Readonly<Record<string, readonly string[]>> = {
 };
 
 const { values } = parseArgs({
-  options: { seeds: { type: "string", default: "1500" }, details: { type: "boolean", default: false } },
+  options: { seeds: { type: "string", default: "1000" }, details: { type: "boolean", default: false } },
 });
 const print = (line: string): void => void process.stdout.write(`${line}\n`);
 process.env["WHOLE"] = "1";

@@ -1,2 +1,70 @@
 /** Functions that no simulation calls, by reason and by file below src/core. They still count as not reached. */
-export const unreachable: Readonly<Record<string, Readonly<Record<string, readonly string[]>>>> = {};
+export const unreachable: Readonly<Record<string, Readonly<Record<string, readonly string[]>>>> = {
+  "Only the server's sockets, event loop and configuration call it, and the simulator has its own": {
+    "election/connectionRules.ts": ["keepsDialled", "admit"],
+    "election/unsentVotes.ts": ["waitingFor", "put", "take", "connected", "forget"],
+    "peer/peerDisk.ts": ["done"],
+    "peer/quorumPeer.ts": ["proposedAddressesOf"],
+    "server/zooKeeperServer.ts": ["close"],
+    "storage/diskErrors.ts": ["isSlow"],
+    "storage/logWriter.ts": ["hasGathered"],
+    "storage/storage.ts": ["hasGathered"],
+    "throttle/outstandingRequests.ts": ["globalOutstandingLimitShare"],
+  },
+  "Only four-letter commands, the AdminServer, metrics or unit tests read it": {
+    "election/fastLeaderElection.ts": ["state", "logicalClock"],
+    "peer/quorumPeer.ts": ["state", "currentEpoch", "repairCount"],
+    "server/listablePath.ts": ["listablePath"],
+    "server/zooKeeperServer.ts": ["countWord", "countWordAnswer"],
+    "sessions/expiryQueue.ts": ["count"],
+    "storage/storage.ts": ["lastSnapshotZxid", "sizes"],
+    "throttle/connectionThrottle.ts": ["dropChance"],
+    "watches/watchManager.ts": ["watcherCount"],
+    "zab/leader/connectedLearner.ts": ["unwrittenPackets", "reset"],
+    "zab/leader/leader.ts": ["proposalStats"],
+    "zab/observers/sessionPlaces.ts": ["size"],
+  },
+  "Only a standalone server or `zabra observe` uses it, and the simulator runs members of an ensemble": {
+    "peer/storedConfigs.ts": ["replace"],
+    "storage/memoryStorage.ts": [
+      "constructor",
+      "recover",
+      "begin",
+      "end",
+      "hasGathered",
+      "flush",
+      "flushIfDue",
+      "takeSnapshot",
+      "takeNextSnapshot",
+      "prepareState",
+      "rest",
+      "dropLogs",
+      "purge",
+      "sizes",
+      "refreshSizes",
+      "close",
+    ],
+    "writes/outstandingChanges.ts": ["correctDigest"],
+  },
+  "It needs Kerberos or enforced authentication, which the simulator does not have": {
+    "server/pipeline/authRequests.ts": ["loginStep", "refuse"],
+    "server/pipeline/requestDispatch.ts": ["loginStep"],
+    "server/zooKeeperServer.ts": ["loginStep"],
+  },
+  "An interface requires it, and no caller reaches this implementation": {
+    "server/pipeline/eagerAclWrites.ts": ["propose"],
+    "server/pipeline/readOnlyWrites.ts": ["propose"],
+    "sessions/learnerSessions.ts": ["extend", "checkOwner"],
+  },
+  "It can be reached, but no simulated fault leads to it yet": {
+    // A new voter that has more than the leader, during a pending reconfiguration.
+    "peer/masterFinder.ts": ["standsNow"],
+    // The loss of dataLogDir alone.
+    "storage/lostLogs.ts": ["removeEpochRecords"],
+    "storage/recovery.ts": ["warnOfNewLogFolder"],
+    // A snapshot that is abandoned for lack of memory.
+    "storage/snapshotError.ts": ["constructor_2"],
+    // Two servers with one ID.
+    "zab/leader/learnerConnections.ts": ["hostOf"],
+  },
+};

@@ -62,6 +62,7 @@ export class EnsembleRun implements ProcessHost, ClientHost, WorkloadHost {
   readonly #violations: string[] = [];
   /** Why the run has ended outside the fault model; null while it has not. */
   #excuse: string | null = null;
+  #mayHaveHole = false;
   #newestProposedZxid = 0n;
   #faultCount = 0;
   readonly #injected = new Map<string, number>();
@@ -271,6 +272,7 @@ export class EnsembleRun implements ProcessHost, ClientHost, WorkloadHost {
         const config = this.process(sid)?.peer?.config;
         if (config !== undefined) this.#dataFaults.onLeading(sid, config);
       }
+      this.#noteHiddenHole(sid);
       this.#model.onSynchronized(sid);
     },
     onReadOnly: (sid, lastZxid) => {
@@ -326,6 +328,13 @@ export class EnsembleRun implements ProcessHost, ClientHost, WorkloadHost {
 
   clientClosed(connection: ClientConnection): void {
     this.toClient(connection, null);
+  }
+
+  /** The last release serves with a hole in its corrupt logs, and without digests nothing reveals one before its logs. */
+  #noteHiddenHole(sid: bigint): void {
+    if ((this.#options.lastRelease ?? null) === null || !this.#dataFaults.hasCorrupted) return;
+    const isUnchecked = this.#cluster.releases.wasOld(sid, 0) || !this.settings.server.prep.digestEnabled;
+    this.#mayHaveHole ||= isUnchecked && this.#model.sidsWithoutData.includes(sid);
   }
 
   #checkStatus(): void {
@@ -386,6 +395,10 @@ export class EnsembleRun implements ProcessHost, ClientHost, WorkloadHost {
 
   violated(text: string): void {
     if (this.#excuse !== null) return;
+    if (this.#mayHaveHole && this.#violations.length === 0) {
+      this.#excuse = "corrupt logs of the last release";
+      return this.violatedUnless(this.#excuse, text);
+    }
     this.trace(0n, `VIOLATED: ${text}`);
     if (this.#violations.length < 20) this.#violations.push(text);
   }
@@ -402,6 +415,6 @@ export class EnsembleRun implements ProcessHost, ClientHost, WorkloadHost {
     const suspects = isKnownInLastRelease ? this.sids : this.#model.sidsWithoutData;
     const excuse = this.#model.excuse() ?? this.lastReleaseExcuse(suspects);
     this.violatedUnless(excuse, text);
-    this.#excuse = excuse;
+    this.#excuse ??= excuse;
   }
 }

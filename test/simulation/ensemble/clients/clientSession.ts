@@ -79,6 +79,8 @@ export class ClientSession {
   #isClosing = false;
   /** The application has sent something for which a server closes the connection. */
   #expectsClose = false;
+  /** Whether the newest reply to a setWatches on this connection was a success. */
+  #hasSetSomeWatches = false;
   /** The servers that the session has used. */
   readonly #usedSids = new Set<bigint>();
 
@@ -224,6 +226,11 @@ export class ClientSession {
   #onLost(delayMs: number | null = null, sid: bigint | null = null): void {
     this.#timer?.cancel();
     this.#wire = null;
+    if (this.#hasSetSomeWatches && this.#pending.some(({ onReply }) => onReply === null)) {
+      this.#host.met("outside the fault model: a connection breaks between two setWatches");
+      for (const watch of this.#watches.watches) watch.isCertain = false;
+    }
+    this.#hasSetSomeWatches = false;
     this.#pending = [];
     this.state = "disconnected";
     if (this.#isClosing) this.#forgetSession();
@@ -428,7 +435,10 @@ export class ClientSession {
       if (wrong !== null) return this.#reject(wrong);
     }
     if (zxid > 0n) this.#lastZxid = zxid;
-    if (onReply === null) return;
+    if (onReply === null) {
+      this.#hasSetSomeWatches = err === 0;
+      return;
+    }
     if (err === ErrorCode.SESSIONEXPIRED) this.#judgeExpiry("by an error code");
     if (err === 0) this.ackedCount++;
     this.#answeredMs = request.sentMs;

@@ -10,6 +10,7 @@ export class FaultModel {
   /** Servers whose newest log is corrupt in a way that a torn write could have left, too. */
   readonly #silentlyTruncated = new Set<bigint>();
   readonly #cluster: Cluster;
+  #hasLostData = false;
 
   constructor(cluster: Cluster) {
     this.#cluster = cluster;
@@ -20,6 +21,7 @@ export class FaultModel {
   }
 
   onDataLost(sid: bigint): void {
+    this.#hasLostData = true;
     this.#withoutData.add(sid);
   }
 
@@ -37,7 +39,10 @@ export class FaultModel {
   excuse(): string | null {
     const cluster = this.#cluster;
     if (this.#silentlyTruncated.size > 0) return "corruption that looks like a torn write";
-    const intact = new Set(cluster.othersThan(...this.#withoutData));
+    // A server may lead before its digest has been compared, and then passes its tree on.
+    const isInDoubt = (sid: bigint): boolean =>
+      this.#hasLostData && cluster.process(sid)?.data?.isInDoubt === true;
+    const intact = new Set(cluster.othersThan(...this.#withoutData).filter((sid) => !isInDoubt(sid)));
     if (cluster.liveConfigs().some((config) => !config.containsQuorum(intact)))
       return "no quorum has kept its data";
     return null;
