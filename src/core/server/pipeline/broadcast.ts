@@ -121,8 +121,9 @@ export class LeaderBroadcast<P extends Proposed> {
     if (decided === null) return false;
     while (!this.#isStopped) {
       const next = this.#outstanding.first();
-      if (next === null || next.zxid > decided) return false;
+      if (next === null) return false;
       if (this.#spans.length > 1 && next.zxid >= this.#spans[1].fromZxid) return true;
+      if (next.zxid > decided) return false;
       if (this.#room-- <= 0) {
         this.#isBehind = true;
         return false;
