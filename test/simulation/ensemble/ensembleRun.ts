@@ -268,6 +268,9 @@ export class EnsembleRun implements ProcessHost, ClientHost, WorkloadHost {
     onServing: (sid, epoch, lastZxid) => {
       if (epoch === null) this.history.commit(sid, lastZxid);
       else {
+        // Servers that have lost their data have forgotten their newest epoch, too.
+        if (epoch < this.history.newestEpoch && this.#model.excuse() !== null)
+          this.lostData(`server ${sid} leads epoch ${epoch} after epoch ${this.history.newestEpoch}`);
         this.history.onEstablished(sid, epoch, lastZxid);
         const config = this.process(sid)?.peer?.config;
         if (config !== undefined) this.#dataFaults.onLeading(sid, config);
