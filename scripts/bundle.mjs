@@ -79,8 +79,12 @@ async function makePackage() {
     minify: { mangle: false },
   });
   const formats = await joinModules({ input: { protocol: "protocol/index.ts" }, first: "formats" });
+  // Indentation is 7 % of what a first server loads. The sources have no tabs, so each one is the bundler's.
   for (const { fileName, code } of [...server.files, ...client.files, ...formats.files])
-    writeFileSync(join(packageFolder, fileName), code);
+    writeFileSync(
+      join(packageFolder, fileName),
+      fileName === "server.js" ? code.replace(/^\t+/gm, "") : code,
+    );
   for (const entry of [
     "src/index.d.ts",
     "src/client/node/nodeClient.d.ts",
