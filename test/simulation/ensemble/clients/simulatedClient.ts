@@ -265,6 +265,9 @@ export class SimulatedClient implements Sender, SessionListener {
     const { process } = this.session;
     if (process !== null && this.#host.isDeposed(process)) this.#host.met("requests to a deposed leader");
     if (this.#phase === "busy") this.#idleUntilMs = 0;
+    // With linearizable reads, a read must be as fresh as a sync.
+    if (this.#isSynced && this.#host.settings.server.linearizableReads && this.random.chance(0.5))
+      return this.#operations.get();
     this.send({ type: OpCode.sync, body: { path: "/" } }, (reply) => (this.#isSynced ||= reply?.err === 0));
   }
 
