@@ -62,7 +62,10 @@ export class WatchOracle {
 
   onEvent(event: WatchEvent): void {
     const { zxid, type, path } = event;
-    const fired = this.#watches.filter((watch) => covers(watch, type, path ?? ""));
+    // A deletion that setWatches reports is for another list, and leaves the server's exists watch in place.
+    const isSpared = ({ kind }: Watch): boolean =>
+      zxid < 0n && type === EventType.NodeDeleted && kind === "existWatches";
+    const fired = this.#watches.filter((watch) => covers(watch, type, path ?? "") && !isSpared(watch));
     this.remove((watch) => !isPersistent(watch) && fired.includes(watch));
     // The events that setWatches sends have no zxid. Two of its lists may report the same deletion.
     if (zxid < 0n) {
