@@ -1,5 +1,6 @@
 import { ErrorCode } from "../../../../protocol/errors.ts";
 import { Xid } from "../../../../protocol/flags.ts";
+import { JuteError } from "../../../../protocol/jute/juteError.ts";
 import { OpCode } from "../../../../protocol/opcodes.ts";
 import type { ConnectResponse } from "../../../../protocol/records/client.ts";
 import { encodeUtf8 } from "../../../../src/core/auth/charsets.ts";
@@ -339,8 +340,14 @@ export class ClientSession {
         return this.#onLost();
       }
       this.#heardMs = arrivedMs;
-      for (const received of this.#frames.decode(bytes))
-        if (connection === this.#wire?.connection) this.#onFrame(received);
+      let frames: Received[];
+      try {
+        frames = this.#frames.decode(bytes);
+      } catch (error) {
+        if (!(error instanceof JuteError)) throw error;
+        return this.#reject(`gets a reply that it cannot decode: ${error.message}`);
+      }
+      for (const received of frames) if (connection === this.#wire?.connection) this.#onFrame(received);
     });
   }
 
