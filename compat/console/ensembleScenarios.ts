@@ -28,6 +28,8 @@ async function czxidAt(ensemble: StartedEnsemble, member: ShownMember, path: str
 async function sentencesOf(page: Page): Promise<readonly string[]> {
   const story = page.getByRole("region", { name: "What happens" });
   const steps = story.getByRole("list", { name: "Steps" }).getByRole("button");
+  // `count` does not wait for the steps to be rendered.
+  await steps.first().waitFor();
   const sentences: string[] = [];
   for (let i = 0; i < (await steps.count()); i++) {
     await steps.nth(i).click();
