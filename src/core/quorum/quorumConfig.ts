@@ -125,16 +125,22 @@ export class QuorumConfig implements QuorumVerifier {
 }
 
 /**
- * Returns an operator's configuration, or throws a ZabraError if it has a negative weight.
- * DIFFERS: Apache ZooKeeper accepts one, although two disjoint sets of servers can then both be a quorum.
+ * Returns an operator's configuration, or throws a ZabraError if its weights allow two disjoint quorums, or
+ * none. DIFFERS: Apache ZooKeeper accepts both.
  */
-export function rejectNegativeWeights(config: QuorumConfig): QuorumConfig {
+export function checkWeights(config: QuorumConfig): QuorumConfig {
   for (const [sid, weight] of config.hierarchy?.weightBySid ?? [])
     if (weight < 0n)
       throw new ZabraError(`weight.${sid} is negative, which allows two leaders`, "set it to 0 or more", {
         code: "MEMBERS",
         key: `weight.${sid}`,
       });
+  if (config.hierarchy !== null && !config.containsQuorum(config.votingMembers))
+    throw new ZabraError(
+      "the voters have no weight, so no leader can be elected",
+      "set weight.N to 1 or more for a voter",
+      { code: "MEMBERS", key: `weight.${[...config.votingMembers].at(0)}` },
+    );
   return config;
 }
 

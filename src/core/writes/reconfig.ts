@@ -6,7 +6,7 @@ import type { ReconfigRequest } from "../../../protocol/records/client.ts";
 import { binsOfCopy } from "../java/javaMapOrder.ts";
 import { configPath } from "../paths/paths.ts";
 import type { PrepContext, PrepResult, Submission } from "./prepContext.ts";
-import { QuorumConfig, rejectNegativeWeights } from "../quorum/quorumConfig.ts";
+import { QuorumConfig, checkWeights } from "../quorum/quorumConfig.ts";
 import { ZabraError } from "../zabraError.ts";
 import { parseQuorumServer, sharedAddress, type QuorumServer } from "../quorum/quorumServer.ts";
 import { StatOffset } from "../znode/statLayout.ts";
@@ -70,7 +70,7 @@ function whole(members: string, zxid: bigint): QuorumConfig | ErrorCode {
   // As in Apache, an invalid number in `server.N` is not an error of the arguments but of decoding.
   if (entries.some((entry) => entry.startsWith("server.") && !/^server\.[+-]?\d+\s*[=:\s]/.test(entry)))
     return ErrorCode.MARSHALLINGERROR;
-  return rejectNegativeWeights(QuorumConfig.fromText(entries.join("\n"))).withVersion(zxid);
+  return checkWeights(QuorumConfig.fromText(entries.join("\n"))).withVersion(zxid);
 }
 
 /**

@@ -1,4 +1,4 @@
-import { QuorumConfig, rejectNegativeWeights } from "../../core/quorum/quorumConfig.ts";
+import { QuorumConfig, checkWeights } from "../../core/quorum/quorumConfig.ts";
 import { parseQuorumServer, type QuorumServer, type ServerAddress } from "../../core/quorum/quorumServer.ts";
 import { ZabraError } from "../../core/zabraError.ts";
 import { decodeText } from "../textFile.ts";
@@ -244,7 +244,7 @@ function readNext(settings: Settings, file: string): QuorumConfig | null {
 
 function readConfig(entries: readonly ConfigEntry[]): QuorumConfig {
   try {
-    return rejectNegativeWeights(QuorumConfig.fromEntries(entries.map(({ key, value }) => [key, value])));
+    return checkWeights(QuorumConfig.fromEntries(entries.map(({ key, value }) => [key, value])));
   } catch (error) {
     if (!(error instanceof ZabraError)) throw error;
     const blamed = entries.findLast(({ key }) => key === error.key) ?? entries[0];

@@ -69,6 +69,10 @@ describe("keys that only members of an ensemble use", () => {
     expect(() => load(3, "group.1=1:2:3\nweight.1=-1")).to.throw(/weight\.1 is negative/);
   });
 
+  it("reject weights that are all 0, with which no leader can be elected", () => {
+    expect(() => load(2, "group.1=1:2\nweight.1=0\nweight.2=0")).to.throw(/the voters have no weight/);
+  });
+
   it("refuse an oracle together with groups, which it would override", () => {
     expect(() => load(2, "oraclePath=/o\ngroup.1=1:2")).to.throw(
       /oraclePath=\/o.* cannot be combined with group\.N/,
