@@ -1,28 +1,43 @@
-import { counterOf, formatHex } from "../../../protocol/longs.ts";
+import { counterOf, epochOf, formatHex, zxidOf } from "../../../protocol/longs.ts";
 import { readInt64 } from "../znode/statLayout.ts";
 import type { ReadableFile } from "./fileSystem.ts";
 import { logHeaderBytes, previousZxidOffset } from "./txnLogFormat.ts";
 import type { LogFile } from "./findFiles.ts";
 import { ZabraError } from "../zabraError.ts";
 
+/** Largest difference of two epochs that the header can record. */
+const epochDistanceMax = 0xffff;
+
 /**
- * Returns the value for the header of a new log: the last zxid before it if the log starts an epoch, else 0.
+ * Returns the dbid for the header of a new log: the last zxid before it if the log starts an epoch, else 0.
  * Within an epoch, zxids are consecutive and reveal a gap. The first zxid of an epoch does not tell where the
  * previous epoch ended.
  *
- * DIFFERS: Apache writes 0 into this field (dbid) and never checks it.
+ * The field holds a checksum (16 bits), the distance to the log's own epoch (16 bits), and the counter (32
+ * bits). Without the checksum, a flipped bit would report transactions as missing that never existed.
+ *
+ * DIFFERS: Apache writes 0 into this field and never checks it.
  */
 export function previousZxidForHeader(lastZxid: bigint, firstZxid: bigint): bigint {
-  return lastZxid > 0n && lastZxid + 1n < firstZxid && counterOf(firstZxid) <= 1 ? lastZxid : 0n;
+  const startsEpoch = lastZxid > 0n && lastZxid + 1n < firstZxid && counterOf(firstZxid) <= 1;
+  const distance = epochOf(firstZxid) - epochOf(lastZxid);
+  return startsEpoch && distance <= epochDistanceMax ? encodeField(distance, counterOf(lastZxid)) : 0n;
 }
 
-/** Reads the last zxid before a log from its header. Returns null if the header does not record one. */
+function encodeField(epochDistance: number, counter: number): bigint {
+  const checksum = (0x5a5a ^ epochDistance ^ (counter >>> 16) ^ counter) & 0xffff;
+  return BigInt.asIntN(64, (BigInt(checksum) << 48n) | (BigInt(epochDistance) << 32n) | BigInt(counter));
+}
+
+/** Reads the last zxid before a log from its header. Returns null if the header has none, or a corrupt one. */
 export async function readPreviousZxid(file: ReadableFile, log: LogFile): Promise<bigint | null> {
   if (counterOf(log.zxid) > 1) return null;
   const header = new Uint8Array(logHeaderBytes);
   if ((await file.read(header, logHeaderBytes, 0)) < logHeaderBytes) return null;
-  const zxid = readInt64(header, previousZxidOffset);
-  return zxid > 0n && zxid < log.zxid ? zxid : null;
+  const field = readInt64(header, previousZxidOffset);
+  const distance = epochOf(field) & epochDistanceMax;
+  const counter = counterOf(field);
+  return field === encodeField(distance, counter) ? zxidOf(epochOf(log.zxid) - distance, counter) : null;
 }
 
 /** Returns the error for a log that continues after `previousZxid`, while older files end at `lastZxid`. */

@@ -124,6 +124,20 @@ describe("a log before an epoch boundary", () => {
       expect(await recover(disk)).to.equal("GAP");
     });
 
+  it("is not reported as a gap after any flipped bit in the next log's dbid", async () => {
+    const disk = await writeThreeEpochs();
+    const outcomes = new Set<string | undefined>();
+    for (const isChained of [true, false]) {
+      if (!isChained) await unchain(disk);
+      for (let bit = 0; bit < 64; bit++) {
+        disk.flip(newestLog, 8 + (bit >> 3), 1 << (bit & 7));
+        outcomes.add(await recover(disk));
+        disk.flip(newestLog, 8 + (bit >> 3), 1 << (bit & 7));
+      }
+    }
+    expect([...outcomes]).to.deep.equal(["complete"]);
+  });
+
   it("may have a torn record after its last transaction", async () => {
     const disk = await writeThreeEpochs();
     await edit(disk, olderLog, (bytes) => Uint8Array.of(...bytes, ...bytes.subarray(16, 60)));
