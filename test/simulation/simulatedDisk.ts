@@ -232,6 +232,13 @@ export class SimulatedDisk implements FileSystem {
     folder.changes = folder.changes.filter((made) => (made.kind === "rename" ? made.to : made.name) !== name);
   }
 
+  /** Removes a directory, as when its volume is unmounted. Returns a function that mounts it on a later state of this disk. */
+  unmount(directory: string): (disk: SimulatedDisk) => void {
+    const folder = this.#folders.get(directory);
+    this.#folders.delete(directory);
+    return (disk) => void (folder === undefined || disk.#folders.set(directory, folder));
+  }
+
   async open(path: string, mode: OpenMode): Promise<FileHandle> {
     const isNew = mode === "w" || mode === "wx";
     if (isNew) await this.#operate({ name: "open", path });

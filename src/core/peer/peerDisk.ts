@@ -89,6 +89,8 @@ export class PeerDisk {
 
   writeEpoch(which: EpochKind, epoch: number, done: () => void): void {
     this.#ask(async () => {
+      // currentEpoch is written once the history of the epoch's leader is on disk.
+      if (which === "current") await this.#storage.acceptLogDirectory();
       await writeEpoch(this.#fileSystem, this.#options.folder, which, epoch);
       this.#host.input(done);
     });
@@ -251,7 +253,11 @@ export class PeerDisk {
     const { loader } = this.#data;
     let { damage } = this.#data;
     try {
-      if (damage === null) return (await this.#storage.recover(loader, loader)).lastZxid;
+      if (damage === null) {
+        const { lastZxid, hasLostLogs } = await this.#storage.recover(loader, loader);
+        if (hasLostLogs) this.#data.epochs.current = 0;
+        return lastZxid;
+      }
     } catch (error) {
       if (!isDamage(error)) throw error;
       await admitDamage(this.#fileSystem, this.#options.folder, error);

@@ -1,8 +1,7 @@
 import { nameFaults } from "./diskErrors.ts";
 import { readWholeEpochs } from "./epochFiles.ts";
 import type { FileSystem } from "./fileSystem.ts";
-import { listExisting } from "./findFiles.ts";
-import { replaceText } from "./replaceFile.ts";
+import { readText, replaceText } from "./replaceFile.ts";
 import { ZabraError, type ProblemCode } from "../zabraError.ts";
 
 /** Most repairs of one folder. A disk that needs more fails. */
@@ -12,7 +11,6 @@ export const repairPauseMs = 3_600_000;
 
 /** The file beside the epochs with one line for each repair: its time, in the form of ISO 8601. */
 const recordName = "repairs";
-const recordBytesMax = 4096;
 
 const repairable: ReadonlySet<ProblemCode> = new Set([
   "DAMAGED_LOG",
@@ -65,14 +63,6 @@ export async function addRepair(disk: FileSystem, folder: string, wallMs: number
 }
 
 async function readLines(disk: FileSystem, folder: string): Promise<string[]> {
-  const fileSystem = nameFaults(disk, "DISK_FAULT");
-  if (!(await listExisting(fileSystem, folder)).some(({ name }) => name === recordName)) return [];
-  const file = await fileSystem.open(`${folder}/${recordName}`, "r");
-  try {
-    const bytes = new Uint8Array(recordBytesMax);
-    const text = String.fromCharCode(...bytes.subarray(0, await file.read(bytes, recordBytesMax, 0)));
-    return text.match(/\S[^\r\n]*/g) ?? [];
-  } finally {
-    await file.close();
-  }
+  const text = await readText(nameFaults(disk, "DISK_FAULT"), folder, recordName);
+  return text?.match(/\S[^\r\n]*/g) ?? [];
 }

@@ -25,11 +25,14 @@ const fileBytesMax = 64;
  * new epoch. A server with a transaction of an epoch has everything before it, so the new epoch is written
  * now. DIFFERS: Apache refuses to start. A currentEpoch of 0 stays: it marks a member that has not
  * synchronized since it lost data. Throws ZabraError if the files contradict each other.
+ *
+ * @param hasLostLogs Makes the current epoch 0 too. The file stays as it is, because the logs may return.
  */
 export async function loadEpochs(
   disk: FileSystem,
   directory: string,
   lastZxid: bigint,
+  hasLostLogs = false,
 ): Promise<{ accepted: number; current: number }> {
   const fileSystem = nameFaults(disk, "DISK_FAULT");
   // -1 stands for a member without data, which may not even begin with an empty tree.
@@ -49,14 +52,14 @@ export async function loadEpochs(
     );
   if (ofZxid > current && current > 0) {
     await writeEpoch(fileSystem, directory, "current", ofZxid);
-    return { accepted, current: ofZxid };
+    return { accepted, current: hasLostLogs ? 0 : ofZxid };
   }
   if (accepted < current)
     throw refusal(
       `${directory}/${nameByKind.current}`,
       `says ${current}, and ${nameByKind.accepted} beside it says ${accepted}`,
     );
-  return { accepted, current };
+  return { accepted, current: hasLostLogs ? 0 : current };
 }
 
 /** Reads the epochs and writes nothing. Returns null if one is missing, or if they cannot be right. */
@@ -87,16 +90,8 @@ function refusal(file: string, what: string): ZabraError {
  * Reads an epoch. Returns null only if the file is neither in the folder's list nor can be opened. Using
  * another number for an existing file would break a promise of this server.
  */
-function readEpoch(fileSystem: FileSystem, directory: string, kind: EpochKind): Promise<number | null> {
-  return readEpochFile(fileSystem, directory, nameByKind[kind]);
-}
-
-/** Like `readEpoch`, for any file that holds an epoch. */
-export async function readEpochFile(
-  fileSystem: FileSystem,
-  directory: string,
-  name: string,
-): Promise<number | null> {
+async function readEpoch(fileSystem: FileSystem, directory: string, kind: EpochKind): Promise<number | null> {
+  const name = nameByKind[kind];
   const isListed = (await listExisting(fileSystem, directory)).some((entry) => entry.name === name);
   let file: FileHandle;
   try {

@@ -29,17 +29,17 @@ export function snapshotZxid(name: string): { zxid: bigint; compression: Snapsho
   return zxid === null ? null : { zxid, compression };
 }
 
-/** Beside the snapshots: the currentEpoch from before the log directory was found missing (`lostLogs.ts`). */
-export const previousEpochName = "previousEpoch";
-/** Beside the logs: marks the directory that was created in place of the missing one. */
-export const replacementMarkerName = "replacement";
+/** Beside a member's logs: the ID of that directory (`lostLogs.ts`). */
+export const directoryIdName = "directoryId";
+/** Beside a member's snapshots: the ID of the directory that has its logs. */
+export const expectedDirectoryIdName = "expectedDirectoryId";
 
 const otherNames: ReadonlySet<string> = new Set([
   "acceptedEpoch",
   "currentEpoch",
   "initialize",
-  previousEpochName,
-  replacementMarkerName,
+  directoryIdName,
+  expectedDirectoryIdName,
 ]);
 
 /** Whether a start, a purge or a learner depends on a file with this name. */

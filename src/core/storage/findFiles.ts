@@ -1,11 +1,5 @@
 import { errorText } from "../thrown.ts";
-import {
-  logZxid,
-  previousEpochName,
-  replacementMarkerName,
-  snapshotZxid,
-  type SnapshotCompression,
-} from "./fileNames.ts";
+import { logZxid, snapshotZxid, type SnapshotCompression } from "./fileNames.ts";
 import type { DirectoryEntry, FileSystem } from "./fileSystem.ts";
 import { ZabraError } from "../zabraError.ts";
 
@@ -43,9 +37,8 @@ export interface StorageFiles {
   readonly unfinished: string[];
   /** Whether the folder of the logs was missing and has been created. */
   readonly hasNewLogFolder: boolean;
-  /** Whether the files of `lostLogs.ts` exist. */
-  readonly hasPreviousEpoch: boolean;
-  readonly hasReplacementMarker: boolean;
+  /** Whether a member's log directory is not the one that it has written to. Only `findMemberFiles` sets it. */
+  readonly hasLostLogs?: boolean;
 }
 
 /**
@@ -85,14 +78,7 @@ export async function findFiles(
   }
   snapshots.sort((a, b) => (a.zxid < b.zxid ? 1 : -1));
   logs.sort((a, b) => (a.zxid < b.zxid ? -1 : 1));
-  return {
-    snapshots,
-    logs,
-    unfinished,
-    hasNewLogFolder: foundLogs.isNew,
-    hasPreviousEpoch: snapshotEntries.some(({ name }) => name === previousEpochName),
-    hasReplacementMarker: logEntries.some(({ name }) => name === replacementMarkerName),
-  };
+  return { snapshots, logs, unfinished, hasNewLogFolder: foundLogs.isNew };
 }
 
 async function listOrMake(

@@ -10,7 +10,14 @@ import { nameFaults } from "./diskErrors.ts";
 import { SnapshotError } from "./snapshotError.ts";
 import { readSnapshot } from "./snapshotReader.ts";
 import { lookAtSnapshot } from "./snapshotHeader.ts";
-import { findFiles, parentOf, type LogFile, type SnapshotFile, type StorageFolders } from "./findFiles.ts";
+import {
+  findFiles,
+  parentOf,
+  type LogFile,
+  type SnapshotFile,
+  type StorageFiles,
+  type StorageFolders,
+} from "./findFiles.ts";
 import { ZabraError } from "../zabraError.ts";
 import type { Inflater } from "./unpackSnapshot.ts";
 import { recordZxid } from "./zxidOrder.ts";
@@ -40,6 +47,8 @@ export interface Recovered {
   readonly txnCount: number;
   /** Whether the operator had created the file `initialize`, which recovery deletes. */
   readonly hadInitializeFile: boolean;
+  /** Whether a member has lost its logs, and has not synchronized since (`lostLogs.ts`). */
+  readonly hasLostLogs: boolean;
 }
 
 /** Maximum number of snapshots that are tried, newest first (FileSnap). */
@@ -52,6 +61,8 @@ const snapshotsTriedMax = 100;
  *
  * When this returns, everything that was loaded would survive a power failure. That includes what a killed
  * process has written but not synced.
+ *
+ * @param random Makes the ID of a member's log directory. A caller that only reads needs none.
  */
 export async function recover(
   disk: FileSystem,
@@ -61,9 +72,12 @@ export async function recover(
   txnSink: TxnSink,
   events: RecoveryEvents,
   inflater: () => Inflater,
+  random: () => number = () => 0,
 ): Promise<Recovered> {
-  const find = options.mayBeFilled === true ? findMemberFiles : findFiles;
-  const files = await find(disk, folders, options.datadirAutocreate);
+  const files = await (options.mayBeFilled === true
+    ? findMemberFiles(disk, folders, options.datadirAutocreate, random)
+    : findFiles(disk, folders, options.datadirAutocreate));
+  const { hasLostLogs = false } = files;
   const fileSystem = nameFaults(disk, "DISK_FAULT");
   for (const name of files.unfinished) await fileSystem.remove(`${folders.snapshots}/${name}`);
   const logs = await dropEmptyNewestLog(fileSystem, folders, files.logs, events);
@@ -85,14 +99,15 @@ export async function recover(
       `${folders.snapshots} has only a snapshot that was cut short during the first start: the server begins with an empty tree`,
       { code: "TORN_LOG" },
     );
-  if (loaded !== null && files.hasNewLogFolder) warnOfNewLogFolder(folders, loaded, events);
+  if (loaded !== null) warnOfLostLogs(folders, files, loaded, events);
   const hadInitializeFile = await takeInitializeFile(fileSystem, folders);
   if (loaded === null) {
     const isDatabase = logs.length > 0 || hadInitializeFile || mayBeginEmpty(folders, options, events);
     snapshotSink.reset();
     snapshotSink.snapshotLoaded(0n);
     if (logs.length === 0) await warnOfUnnamedSnapshot(fileSystem, folders.snapshots, events);
-    if (!isDatabase) return { lastZxid: -1n, snapshotZxid: null, txnCount: 0, hadInitializeFile };
+    if (!isDatabase)
+      return { lastZxid: -1n, snapshotZxid: null, txnCount: 0, hadInitializeFile, hasLostLogs };
   }
   const newer = failed.filter(({ zxid }) => zxid !== loaded);
   const fallback = new Fallback(newer, txnSink);
@@ -110,7 +125,7 @@ export async function recover(
   fallback.check(folders, replayed.lastZxid);
   await fileSystem.syncDirectory(folders.snapshots);
   if (folders.logs !== folders.snapshots) await fileSystem.syncDirectory(folders.logs);
-  return { ...replayed, snapshotZxid: loaded, hadInitializeFile };
+  return { ...replayed, snapshotZxid: loaded, hadInitializeFile, hasLostLogs };
 }
 
 /**
@@ -201,15 +216,22 @@ function isCutAtFirstStart(
 }
 
 /**
- * Warns that the folder of the logs was missing. As in Apache it is created, but its disk may just not be
- * mounted. The server cannot tell the difference.
+ * Warns that the log directory was missing or is another one. As in Apache a missing one is created, but its
+ * disk may just not be mounted. The server cannot tell the difference.
  */
-function warnOfNewLogFolder(folders: StorageFolders, loaded: bigint, events: RecoveryEvents): void {
-  const reason =
-    `the folder of the logs, ${folders.logs}, was missing and is made, though there is a snapshot up to ` +
-    formatHex(loaded);
+function warnOfLostLogs(
+  folders: StorageFolders,
+  { hasNewLogFolder, hasLostLogs = false }: StorageFiles,
+  loaded: bigint,
+  events: RecoveryEvents,
+): void {
+  if (!hasNewLogFolder && !hasLostLogs) return;
+  const reason = hasNewLogFolder
+    ? `the folder of the logs, ${folders.logs}, was missing and is made, though there is a snapshot up to ${formatHex(loaded)}`
+    : `${folders.logs} is not the log directory that this member last wrote to, and its snapshot ends at ${formatHex(loaded)}`;
+  const consequence = hasLostLogs ? ". This member votes like an empty one until it has synchronized" : "";
   events.warn(
-    `${reason}. If its disk is not mounted, stop this server and mount it: what was logged after that snapshot is missing`,
+    `${reason}. If its disk is not mounted, stop this server and mount it: what was logged after that snapshot is missing${consequence}`,
     { code: "MISSING_DATA", reason },
   );
 }

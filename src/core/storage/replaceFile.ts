@@ -1,6 +1,9 @@
 import { assert } from "../assert.ts";
 import { datasync } from "./awaitDatasync.ts";
 import { writeAt, type FileHandle, type FileSystem } from "./fileSystem.ts";
+import { listExisting } from "./findFiles.ts";
+
+const textBytesMax = 4096;
 
 /** A file that is written and synced, and has a temporary name. */
 export interface ReadyFile {
@@ -37,7 +40,23 @@ export async function replaceText(
   });
 }
 
-/** Does the same in two steps. The old file stays until `install` is called. */
+/** Reads a text that `replaceText` has written. Returns null if the directory does not list the file. */
+export async function readText(
+  fileSystem: FileSystem,
+  directory: string,
+  name: string,
+): Promise<string | null> {
+  if (!(await listExisting(fileSystem, directory)).some((entry) => entry.name === name)) return null;
+  const file = await fileSystem.open(`${directory}/${name}`, "r");
+  try {
+    const bytes = new Uint8Array(textBytesMax);
+    return String.fromCharCode(...bytes.subarray(0, await file.read(bytes, textBytesMax, 0)));
+  } finally {
+    await file.close();
+  }
+}
+
+/** Like `replaceFile`, in two steps. The old file stays until `install` is called. */
 export async function prepareFile(
   fileSystem: FileSystem,
   directory: string,

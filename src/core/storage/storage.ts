@@ -8,6 +8,7 @@ import type { FileSystem } from "./fileSystem.ts";
 import { replaceDamaged } from "./keepDamaged.ts";
 import { readHistory } from "./logHistory.ts";
 import { LogWriter } from "./logWriter.ts";
+import { acceptLogDirectory } from "./lostLogs.ts";
 import type { CommittedProposal } from "./committedLog.ts";
 import { purgeFolders } from "./purge.ts";
 import { recover, type Recovered } from "./recovery.ts";
@@ -199,7 +200,7 @@ export class Storage implements ServerStorage {
    * ZabraError.
    */
   async recover(snapshotSink: SnapshotSink, txnSink: TxnSink): Promise<Recovered> {
-    const { fileSystem, inflater } = this.#tools;
+    const { fileSystem, inflater, random } = this.#tools;
     const options = this.#options;
     this.#isWhole = false;
     const recovered = await recover(
@@ -210,11 +211,17 @@ export class Storage implements ServerStorage {
       txnSink,
       this.#events,
       inflater,
+      random,
     );
     this.#snapshotZxid = recovered.snapshotZxid;
     this.#log.baseZxid = recovered.lastZxid;
     this.#isWhole = true;
     return recovered;
+  }
+
+  /** Ends the state that `Recovered.hasLostLogs` reports; see `acceptLogDirectory`. */
+  acceptLogDirectory(): Promise<void> {
+    return acceptLogDirectory(this.#tools.fileSystem, this.#options.folders);
   }
 
   /**

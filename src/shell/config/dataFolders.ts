@@ -1,6 +1,7 @@
 import { accessSync, constants, existsSync, statSync } from "node:fs";
 import { dirname, join, resolve } from "node:path";
 import { errorCode } from "../../core/thrown.ts";
+import { expectedDirectoryIdName } from "../../core/storage/fileNames.ts";
 import { ZabraError } from "../../core/zabraError.ts";
 import { fileError } from "../textFile.ts";
 import type { ServerConfig } from "./serverConfig.ts";
@@ -24,10 +25,12 @@ export function checkReach(settings: Settings, dataDir: string, stat = statSync)
   }
 }
 
-/** A member recognizes lost logs only by their missing directory, so creating it would hide the loss. */
+/** Without a recorded ID, only the missing directory shows that the logs are lost, and creating it hides that. */
 function adviseOnMissing({ ensemble, disk }: ServerConfig): string {
   const snapshots = join(disk.dataDir, "version-2");
   if (ensemble === null || !existsSync(join(snapshots, "currentEpoch"))) return "create it";
+  if (existsSync(join(snapshots, expectedDirectoryIdName)))
+    return "mount its volume. If the logs are lost, create the directory, and the leader sends the data";
   return (
     `mount its volume. If the logs are lost, move the files out of ${snapshots} before you create the ` +
     "directory. Otherwise this member votes without its logs, and the ensemble can lose acknowledged writes"

@@ -43,7 +43,7 @@ export async function openMember(
   if (damage !== null && !hasQuorumOfOthers(ensemble))
     throw unrepaired(damage, "the other voters are no majority without it");
   const epochs = await (damage === null
-    ? loadEpochs(fileSystem, folder, lastZxid)
+    ? loadEpochs(fileSystem, folder, lastZxid, loaded.recovered?.hasLostLogs)
     : admitDamage(fileSystem, folder, damage));
   const warning = guest === undefined ? olderListWarning(ensemble, disk.dataDir, tree) : null;
   if (warning !== null) log.warn(warning);

@@ -59,9 +59,6 @@ export const unreachable: Readonly<Record<string, Readonly<Record<string, readon
   "It can be reached, but no simulated fault leads to it yet": {
     // A new voter that has more than the leader, during a pending reconfiguration.
     "peer/masterFinder.ts": ["standsNow"],
-    // The loss of dataLogDir alone.
-    "storage/lostLogs.ts": ["removeEpochRecords"],
-    "storage/recovery.ts": ["warnOfNewLogFolder"],
     // A snapshot that is abandoned for lack of memory.
     "storage/snapshotError.ts": ["constructor_2"],
     // Two servers with one ID.

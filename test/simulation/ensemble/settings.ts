@@ -182,7 +182,7 @@ function drawStorageOptions(draws: Draws, digestEnabled: boolean): Required<Stor
   const snapshots = "/data/version-2";
   const dbAutocreate = draws.flag("db.autocreate", true);
   return {
-    folders: { snapshots, logs: draws.flag("dataLogDir", false) ? "/logs/version-2" : snapshots },
+    folders: { snapshots, logs: draws.mode("dataLogDir") ? "/logs/version-2" : snapshots },
     juteLengthMax,
     trustEmptySnapshot: draws.flag("snapshot.trust.empty", false),
     datadirAutocreate: true,

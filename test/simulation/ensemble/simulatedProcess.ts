@@ -181,7 +181,7 @@ export class SimulatedProcess
       await storage.takeSnapshot(tree.snapshot(lastZxid, timeouts));
     const epochs = await (isDamaged
       ? admitDamage(fileSystem, folder, recovered)
-      : loadEpochs(fileSystem, folder, lastZxid));
+      : loadEpochs(fileSystem, folder, lastZxid, recovered.hasLostLogs));
     const data = new PeerData(tree, timeouts, committedLog, loader, epochs, lastZxid);
     data.repairsMs = await readRepairs(fileSystem, folder);
     if (isDamaged) data.lose(recovered);

@@ -28,6 +28,8 @@ export class DataFaults {
   readonly #corruptSinceMs = new Map<bigint, number>();
   /** Servers that were corrupted while all were down. The next leader needs a quorum without them. */
   readonly #withoutVote = new Set<bigint>();
+  /** Servers whose log volume is going to return. */
+  readonly #unmounted = new Set<bigint>();
   #strayCount = 0;
 
   constructor(cluster: Cluster, model: FaultModel) {
@@ -70,9 +72,35 @@ export class DataFaults {
     cluster.replaceDisk(sid);
     cluster.trace(sid, "has an empty disk");
     this.#corruptions.delete(sid);
+    this.#unmounted.delete(sid);
     this.#withoutVote.delete(sid);
     this.#model.onDataLost(sid);
     cluster.later(cluster.random.below(600), () => cluster.restart(sid));
+  }
+
+  /** Restarts the server without its log volume, and perhaps later with it again. Without a dataLogDir, that is all its data. */
+  loseLogVolume(sid: bigint): void {
+    const cluster = this.#cluster;
+    const { random } = cluster;
+    const { logs, snapshots } = cluster.settings.storage.folders;
+    if (logs === snapshots) return this.wipe(sid);
+    cluster.kill(sid);
+    const mount = cluster.disk(sid).unmount(logs);
+    if (random.chance(0.75)) void cluster.disk(sid).makeDirectory(logs);
+    cluster.trace(sid, "loses its log volume");
+    this.#model.onDataLost(sid);
+    // The last release leaves nothing by which an empty directory can be recognized.
+    if (cluster.releases.wasOld(sid, Infinity)) this.#model.onSilentTruncation(sid);
+    cluster.later(random.below(600), () => cluster.restart(sid));
+    if (random.chance(0.5)) return;
+    this.#unmounted.add(sid);
+    cluster.later(random.below(6000), () => {
+      if (!this.#unmounted.delete(sid)) return;
+      cluster.killFor(sid, 600);
+      mount(cluster.disk(sid));
+      cluster.trace(sid, "gets its log volume back");
+      this.#model.onDataLost(sid);
+    });
   }
 
   /** Adds a znode to the tree of a learner, which no transaction has made. Only the digests can show that. */

@@ -241,10 +241,12 @@ export class Faults {
     const data = this.#data;
     return {
       wipe: () => data.wipe(cluster.anySid()),
+      loseLogVolume: () => data.loseLogVolume(cluster.anySid()),
       corruptOne: () => data.corrupt([cluster.anySid()]),
       corruptSeveral: () => data.corrupt(cluster.sids.filter(() => cluster.random.chance(0.7))),
       diverge: () => data.diverge(cluster.anySid()),
       wipeInBareMajority: () => bareMajority(cluster, (sid) => data.wipe(sid)),
+      loseLogsInBareMajority: () => bareMajority(cluster, (sid) => data.loseLogVolume(sid)),
       corruptInBareMajority: () => bareMajority(cluster, (sid) => data.corrupt([sid])),
     };
   }

@@ -39,7 +39,7 @@ export const guaranteeMutants: Mutants = {
   },
   "general: a corrupt end of an older log passes for a torn write, and its server leads": {
     patches: [
-      { file: "storage/logChain.ts", before: "<= 1 ? lastZxid : 0n;", after: "<= 1 ? 0n : 0n;" },
+      { file: "storage/logChain.ts", before: "return startsEpoch &&", after: "return false &&" },
       {
         file: "storage/tailDamage.ts",
         before: "const isFlipped = flippedPlaces(",
@@ -92,6 +92,15 @@ export const guaranteeMutants: Mutants = {
   "general: a member with a replaced disk votes": {
     patches: [
       { file: "election/emptyVoterGuard.ts", before: "if (currentEpoch !== 0n ||", after: "if (true ||" },
+    ],
+  },
+  "general: a member with a replaced log disk votes": {
+    patches: [
+      {
+        file: "storage/lostLogs.ts",
+        before: "hasLostLogs: actual !== expected",
+        after: "hasLostLogs: files.hasNewLogFolder",
+      },
     ],
   },
   "general: a read-only server serves writes that are only logged": {

@@ -1,52 +1,94 @@
 import { expect } from "chai";
-import { readWholeEpochs, writeEpoch } from "../../../../src/core/storage/epochFiles.ts";
-import { findMemberFiles } from "../../../../src/core/storage/lostLogs.ts";
+import { loadEpochs, writeEpoch } from "../../../../src/core/storage/epochFiles.ts";
+import { acceptLogDirectory, findMemberFiles } from "../../../../src/core/storage/lostLogs.ts";
 import { replaceText } from "../../../../src/core/storage/replaceFile.ts";
-import { SimulatedDisk } from "../../../simulation/simulatedDisk.ts";
+import { SeededRandom } from "../../../simulation/random.ts";
+import { diskError, SimulatedDisk } from "../../../simulation/simulatedDisk.ts";
 
 const snapshots = "/data/version-2";
 const original = "/volume/version-2";
 const replacement = "/unmounted/version-2";
 
-describe("the currentEpoch of a member whose log directory was missing", () => {
+describe("the currentEpoch with which a member votes", () => {
+  const random = new SeededRandom(1);
   let disk: SimulatedDisk;
 
-  /** Starts with this log directory, and returns currentEpoch. */
-  async function start(logs: string): Promise<number | undefined> {
-    await findMemberFiles(disk, { snapshots, logs }, true);
-    return (await readWholeEpochs(disk, snapshots))?.current;
+  /** Starts once with each of these log directories, and returns the epochs. */
+  async function start(...directories: string[]): Promise<number[]> {
+    const epochs: number[] = [];
+    for (const logs of directories) {
+      const { hasLostLogs } = await findMemberFiles(disk, { snapshots, logs }, true, () => random.next());
+      epochs.push((await loadEpochs(disk, snapshots, 0n, hasLostLogs)).current);
+    }
+    return epochs;
   }
 
-  beforeEach(async () => {
+  async function createDataOfApache(): Promise<void> {
     disk = new SimulatedDisk();
     for (const directory of [snapshots, original]) await disk.makeDirectory(directory);
     for (const kind of ["accepted", "current"] as const) await writeEpoch(disk, snapshots, kind, 3);
     await replaceText(disk, snapshots, "snapshot.0", "x");
     await replaceText(disk, original, "log.1", "x");
-    expect(await start(replacement)).to.equal(0);
+  }
+
+  beforeEach(createDataOfApache);
+
+  it("is 0 while the log directory of ZooKeeper's data is missing", async () => {
+    expect(await start(replacement, replacement, original, original)).to.deep.equal([0, 0, 3, 3]);
   });
 
-  it("is restored when the logs return", async () => {
-    expect([await start(replacement), await start(original), await start(original)]).to.deep.equal([0, 3, 3]);
+  it("needs no extra files if logs and snapshots share a directory", async () => {
+    expect(await start(snapshots)).to.deep.equal([3]);
+    expect([...disk.contents(snapshots).keys()]).to.have.members([
+      "acceptedEpoch",
+      "currentEpoch",
+      "snapshot.0",
+    ]);
   });
 
-  it("stays 0 after an interrupted synchronization, even in a second replacement", async () => {
-    const second = "/second/version-2";
-    expect(await start(second)).to.equal(0);
-    for (const logs of [replacement, second]) {
-      await replaceText(disk, logs, "log.1", "x");
-      expect(await start(logs)).to.equal(0);
+  it("stays if the start that adopts moved logs fails at any operation", async () => {
+    for (let count = 0, hasFailed = true; hasFailed; count++) {
+      await createDataOfApache();
+      await start(original);
+      disk.put(`${replacement}/log.1`, Uint8Array.of(1));
+      let left = count;
+      disk.fault = ({ path }) => (left-- <= 0 ? diskError("EIO", path) : null);
+      hasFailed = await start(replacement).then(
+        () => false,
+        () => true,
+      );
+      disk = disk.crash(random);
+      expect(await start(replacement, original)).to.deep.equal([3, 0]);
     }
   });
 
-  it("is kept after a completed synchronization, which leaves no files behind", async () => {
-    await writeEpoch(disk, snapshots, "current", 3);
-    expect([await start(replacement), await start(replacement)]).to.deep.equal([3, 3]);
-    expect(await disk.list(replacement)).to.deep.equal([]);
-  });
+  describe("after a first start", () => {
+    beforeEach(() => start(original));
 
-  it("is reset again if stale logs return after a completed synchronization", async () => {
-    await writeEpoch(disk, snapshots, "current", 3);
-    expect([await start(original), await start(original)]).to.deep.equal([0, 0]);
+    it("is 0 with an empty log directory that already exists", async () => {
+      await disk.makeDirectory(replacement);
+      expect(await start(replacement, replacement, original)).to.deep.equal([0, 0, 3]);
+    });
+
+    it("is 0 if dataLogDir is removed from the configuration without moving the logs", async () => {
+      expect(await start(snapshots, original)).to.deep.equal([0, 3]);
+    });
+
+    it("stays if the logs are moved to the snapshots", async () => {
+      await disk.rename(`${original}/log.1`, `${snapshots}/log.1`);
+      expect(await start(snapshots, snapshots)).to.deep.equal([3, 3]);
+    });
+
+    it("stays 0 after an interrupted synchronization", async () => {
+      await start(replacement);
+      await replaceText(disk, replacement, "log.1", "x");
+      expect(await start(replacement)).to.deep.equal([0]);
+    });
+
+    it("counts again after a synchronization, but no longer with the old volume", async () => {
+      await start(replacement);
+      await acceptLogDirectory(disk, { snapshots, logs: replacement });
+      expect(await start(replacement, replacement, original, original)).to.deep.equal([3, 3, 0, 0]);
+    });
   });
 });

@@ -360,16 +360,18 @@ describe("recovery and its folders", () => {
       expect((await start(data, log)).warnings.join()).to.include("was missing");
     }));
 
-  it("resets currentEpoch even if the first start without the log directory fails", () =>
+  it("reports lost logs even if the first start without the log directory fails", () =>
     split(async (data, log) => {
       writeFileSync(join(data, "currentEpoch"), "3");
       rmSync(log, { recursive: true });
-      const obstacle = join(data, "previousEpoch.tmp");
+      const obstacle = join(data, "expectedDirectoryId.tmp");
       mkdirSync(obstacle);
       expect((await start(data, log, { mayBeFilled: true })).error).to.include({ code: "DISK_FAULT" });
       rmSync(obstacle, { recursive: true });
-      expect((await start(data, log, { mayBeFilled: true })).error).to.equal(null);
-      expect(readFileSync(join(data, "currentEpoch"), "utf8")).to.equal("0");
+      for (let count = 0; count < 2; count++)
+        expect((await start(data, log, { mayBeFilled: true })).warnings.join()).to.include(
+          "votes like an empty one",
+        );
     }));
 
   it("starts with an empty database if the first start has left only an incomplete snapshot.0", () =>
