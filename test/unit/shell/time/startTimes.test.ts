@@ -7,7 +7,11 @@ describe("StartTimes", () => {
     const metrics = new ServerMetrics(() => 0);
     const times = new StartTimes();
     times.snapshotLoaded();
-    times.loaded(metrics, { lastZxid: 0n, snapshotZxid, txnCount, hadInitializeFile: false }, 2);
+    times.loaded(
+      metrics,
+      { lastZxid: 0n, snapshotZxid, txnCount, hadInitializeFile: false, hasLostLogs: false },
+      2,
+    );
     const { dbinittime, startupSnapLoadTime, startupTxnsLoaded, startupTxnsLoadTime } = metrics.summaries;
     expect(metrics.counters.digestMismatchesCount.value).to.equal(2);
     expect(dbinittime.sum).to.be.at.least(startupSnapLoadTime.sum + startupTxnsLoadTime.sum);
