@@ -387,6 +387,8 @@ export class EnsembleRun implements ProcessHost, ClientHost, WorkloadHost {
   }
 
   trace(sid: bigint, text: string): void {
+    // The limit of a learner's queue is meant to disconnect it, and its clients with it.
+    if (text.includes("is too slow")) this.quietSinceMs = Infinity;
     this.#trace.push(
       `${((this.time.nowMs - 1_000_000) / 1000).toFixed(3)} ${sid === 0n ? "" : `server ${sid}: `}${text}`,
     );
