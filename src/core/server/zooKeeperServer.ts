@@ -116,7 +116,7 @@ export class ZooKeeperServer extends ServedClients {
     this.#containers =
       leaderWrites === null
         ? null
-        : new ContainerCleaner(this.tree, options, clock, (path) => leaderWrites.deleteContainer(path));
+        : new ContainerCleaner(this.tree, options, clock, leaderWrites.deleteContainer.bind(leaderWrites));
   }
 
   // ---- inputs ----------------------------------------------------------------------------------------

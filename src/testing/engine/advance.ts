@@ -1,3 +1,4 @@
+import { noNode } from "../../core/tree/nodeRef.ts";
 import type { EngineMember } from "./engineMember.ts";
 import { endSessions, leaderOf } from "./sessionExpiry.ts";
 import type { VirtualSessionClock } from "./stillClocks.ts";
@@ -114,8 +115,11 @@ export class Advance {
   async #remove(leader: EngineMember, paths: readonly string[]): Promise<void> {
     if (paths.length === 0) return;
     let zxid = 0n;
-    leader.input(({ leaderWrites, writePath }) => {
-      for (const path of paths) leaderWrites?.deleteContainer(path);
+    leader.input(({ leaderWrites, writePath, tree }) => {
+      for (const path of paths) {
+        const node = tree.find(path);
+        if (node !== noNode) leaderWrites?.deleteContainer(path, tree.mzxid(node));
+      }
       zxid = writePath.prep.lastZxid;
     });
     await until(

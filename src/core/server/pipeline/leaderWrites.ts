@@ -10,6 +10,7 @@ import type { AuthId } from "../../auth/authId.ts";
 import { Submission } from "../../writes/prepContext.ts";
 import type { ExpirySink } from "../../sessions/session.ts";
 import type { Session } from "../../sessions/session.ts";
+import { StatOffset } from "../../znode/statLayout.ts";
 import { HeldRequest, type ClientConnection } from "../clients/clientConnection.ts";
 import type { SessionEnds } from "./sessionEnds.ts";
 import type { SessionValidator } from "./sessionValidator.ts";
@@ -284,8 +285,15 @@ export class LeaderWrites implements Writes, ExpirySink<ClientConnection> {
     connection.enqueue(proposal);
   }
 
-  /** Deletes a container that has lost its children, or a TTL node whose time is over. */
-  deleteContainer(path: string): void {
+  /**
+   * Deletes a container that has lost its children, or a TTL node whose time is over. Does nothing if the znode
+   * has been modified or replaced since it had `mzxid`, even by a write that is not committed yet.
+   *
+   * DIFFERS: Apache deletes it then too, even if it is now a persistent znode.
+   */
+  deleteContainer(path: string, mzxid: bigint): void {
+    const node = this.#writes.prep.changes.find(path);
+    if (node !== null && node.stats.long(node.statAt + StatOffset.mzxid) !== mzxid) return;
     const writer = new JuteWriter(path.length * 3 + 4);
     writer.writeString(path);
     this.propose(OpCode.deleteContainer, 0n, writer.view(), null);

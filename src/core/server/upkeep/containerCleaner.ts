@@ -11,6 +11,9 @@ interface ContainerOptions {
   readonly containerMaxNeverUsedMs: number;
 }
 
+/** Deletes a znode that had this mzxid when the scan found it expired. */
+type Remove = (path: string, mzxid: bigint) => void;
+
 /**
  * Maximum number of containers and TTL nodes that one tick examines, and that it removes. Each takes some
  * milliseconds of work.
@@ -32,7 +35,7 @@ export class ContainerCleaner {
   readonly #clock: Clock;
   /** DIFFERS: Apache deletes all TTL nodes when somebody sets the clock forward. */
   readonly #jumps: ClockJumps;
-  readonly #remove: (path: string) => void;
+  readonly #remove: Remove;
   readonly #minIntervalMs: number;
   /** The scan in progress; null between two scans. */
   #look: TimedLook | null = null;
@@ -40,10 +43,12 @@ export class ContainerCleaner {
   #found = new JavaHashSet(16);
   /** The nodes to remove. The next one is the last. */
   #due: string[] = [];
+  /** The mzxid of each node that is found or due. */
+  readonly #mzxidByPath = new Map<string, bigint>();
   #nextCheckMs: number;
   #nextRemovalMs = 0;
 
-  constructor(tree: Tree, options: ContainerOptions, clock: Clock, remove: (path: string) => void) {
+  constructor(tree: Tree, options: ContainerOptions, clock: Clock, remove: Remove) {
     this.#tree = tree;
     this.#options = options;
     this.#clock = clock;
@@ -65,7 +70,8 @@ export class ContainerCleaner {
     for (let i = 0; i < removedPerTick && now >= this.#nextRemovalMs; i++) {
       const path = this.#due.pop();
       if (path === undefined) return;
-      this.#remove(path);
+      this.#remove(path, this.#mzxidByPath.get(path) ?? 0n);
+      this.#mzxidByPath.delete(path);
       this.#nextRemovalMs += this.#minIntervalMs;
     }
   }
@@ -86,8 +92,10 @@ export class ContainerCleaner {
       this.#look,
       lookedAtPerTick,
       (timeMs) => this.#jumps.ageMs(timeMs),
-    ))
+    )) {
       this.#found.add(path);
+      this.#mzxidByPath.set(path, this.#tree.mzxid(this.#tree.find(path)));
+    }
     if (!this.#look.isOver && this.#found.size < dueMax) return;
     if (this.#look.isOver) this.#look = null;
     this.#due = this.#found.toArray().reverse();

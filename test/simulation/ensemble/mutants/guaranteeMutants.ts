@@ -103,6 +103,15 @@ export const guaranteeMutants: Mutants = {
       },
     ],
   },
+  "general: a TTL znode is removed although it has been renewed": {
+    patches: [
+      {
+        file: "server/pipeline/leaderWrites.ts",
+        before: "if (node !== null && node.stats",
+        after: "if (false && node.stats",
+      },
+    ],
+  },
   "general: a read-only server serves writes that are only logged": {
     patches: [
       {

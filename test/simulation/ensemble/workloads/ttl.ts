@@ -27,7 +27,7 @@ const cleaningMs = 3000;
 export function ttl(host: WorkloadHost): Workload {
   function* lease({ name, random }: User): Steps {
     const ttlMs = 200 + random.below(ttlMsMax - 200);
-    const sentMs = host.time.nowMs;
+    let sentMs = host.time.nowMs;
     const flags = CreateMode.PERSISTENT_SEQUENTIAL_WITH_TTL;
     const asked = { path: `${parent}/${name}-`, data: null, acl: openAcl, flags, ttl: BigInt(ttlMs) };
     const made = yield* ask(OpCode.createTTL, asked);
@@ -35,6 +35,12 @@ export function ttl(host: WorkloadHost): Workload {
     // A new leader whose clock is behind may keep it for a minute.
     while (host.time.nowMs < sentMs + ttlMs + cleaningMs) {
       yield* pause();
+      // A renewal that comes late races with the removal, and must win if it is acknowledged.
+      const renewalMs = host.time.nowMs;
+      if (renewalMs > sentMs + ttlMs && random.chance(0.3)) {
+        const { err } = yield* ask(OpCode.setData, { path, data: null, version: -1 }, ErrorCode.NONODE);
+        if (err === 0) sentMs = renewalMs;
+      }
       const { err, zxid } = yield* ask(OpCode.exists, { path, watch: false }, ErrorCode.NONODE);
       if (err === 0) continue;
       if (host.hasClockJumped || epochOf(zxid) !== epochOf(made.zxid)) return;

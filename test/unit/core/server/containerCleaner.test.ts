@@ -1,9 +1,11 @@
 import { expect } from "chai";
+import { CreateMode } from "../../../../protocol/flags.ts";
+import { OpCode } from "../../../../protocol/opcodes.ts";
 import { ContainerCleaner, lookedAtPerTick } from "../../../../src/core/server/upkeep/containerCleaner.ts";
 import { DataTree } from "../../../../src/core/tree/dataTree.ts";
 import { containerOwner, ttlOwner } from "../../../../src/core/znode/ephemeralOwner.ts";
-import { openAcl } from "../../../support/coreClient.ts";
-import { plainPrep } from "../../../support/coreHarness.ts";
+import { openAcl, type CoreClient } from "../../../support/coreClient.ts";
+import { CoreHarness, plainPrep } from "../../../support/coreHarness.ts";
 
 const options = {
   containerCheckIntervalMs: 60_000,
@@ -87,4 +89,42 @@ describe("ContainerCleaner", () => {
     }
     expect(removed).to.have.length(count);
   });
+});
+
+describe("an expired znode that waits for its removal", () => {
+  const paths = ["/a", "/b", "/c"];
+  const fields = { data: null, acl: openAcl };
+  const changes = {
+    renewed: (client: CoreClient, path: string) =>
+      client.send(OpCode.setData, { path, data: null, version: -1 }),
+    "replaced by a persistent znode": (client: CoreClient, path: string) => {
+      client.send(OpCode.delete, { path, version: -1 });
+      client.send(OpCode.create, { path, ...fields, flags: CreateMode.PERSISTENT });
+    },
+  };
+
+  for (const [what, change] of Object.entries(changes))
+    for (const isCommitted of [true, false])
+      it(`stays if it is ${what} by a write that is ${isCommitted ? "committed" : "in flight"}`, () => {
+        const harness = new CoreHarness({
+          prep: { extendedTypesEnabled: true },
+          containerCheckIntervalMs: 2000,
+          containersPerMinuteMax: 600,
+        });
+        const client = harness.session();
+        const existing = (): string[] =>
+          paths.filter((path) => client.call(OpCode.exists, { path, watch: false }).err === 0);
+        for (const path of paths)
+          client.ok(OpCode.createTTL, { path, ...fields, flags: CreateMode.PERSISTENT_WITH_TTL, ttl: 1000n });
+        harness.advance(2000);
+        harness.settle();
+        expect(existing()).to.deep.equal(["/b", "/c"]);
+        change(client, "/b");
+        if (isCommitted) harness.settle();
+        else harness.pump();
+        harness.advance(300);
+        harness.settle();
+        client.received.length = 0;
+        expect(existing()).to.deep.equal(["/b"]);
+      });
 });
