@@ -40,7 +40,7 @@ export class LocalSessionRequests implements ExpirySink<ClientConnection> {
   takes(connection: ClientConnection, type: number): boolean {
     if (type === OpCode.createSession) return true;
     if (type !== OpCode.closeSession || connection.session?.local !== true) return false;
-    connection.phase = "closing";
+    if (!connection.stale) connection.phase = "closing";
     return true;
   }
 

@@ -7,6 +7,7 @@ import { OpCode } from "../../../../protocol/opcodes.ts";
 import { CreateRequest } from "../../../../protocol/records/client.ts";
 import type { Role } from "../../../../src/core/server/role.ts";
 import { sessionPassword } from "../../../../src/core/java/javaRandom.ts";
+import { requestThrottleDefaults } from "../../../../src/core/throttle/requestThrottle.ts";
 import type { TxnOp } from "../../../../src/core/writes/txnOp.ts";
 import { openAcl, type CoreClient } from "../../../support/coreClient.ts";
 import { connectFrame } from "../../../support/coreFrames.ts";
@@ -286,5 +287,20 @@ describe("ZooKeeperServer: read-only mode", () => {
     back.connect({ readOnly: true, sessionId: known, passwd: sessionPassword(known) });
     expect([back.received, back.closed]).to.deep.equal([[], true]);
     expect([harness.log, harness.server.timeouts]).to.deep.equal([[], state.timeouts]);
+  });
+});
+
+describe("the closeSession of a local session", () => {
+  it("may leave the request throttle after its connection has broken", () => {
+    const requestThrottle = { ...requestThrottleDefaults, maxRequests: 1, dropStale: false };
+    const { harness, asked, commit } = learner({ localSessionsEnabled: true, requestThrottle });
+    const [blocker, client] = [harness.session(), harness.session()];
+    blocker.send(OpCode.delete, { path: "/none", version: -1 });
+    client.send(OpCode.closeSession, {});
+    harness.pump();
+    client.disconnect();
+    commit(1n, blocker.sessionId, asked[0].cxid, { type: OpCode.error, record: { err: ErrorCode.NONODE } });
+    expect(harness.server.sessions.get(client.sessionId)).to.equal(undefined);
+    expect(harness.effects.filter(({ tag }) => tag === "close")).to.deep.equal([]);
   });
 });
