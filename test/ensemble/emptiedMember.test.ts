@@ -93,6 +93,24 @@ describe("a member that has lost its disk", function () {
     for (const member of ensemble.members) expect(await hasWrite(member)).to.equal(true);
   });
 
+  it("elects no leader while a quorum runs without its log volumes", async () => {
+    const holders = [leader, emptied];
+    const logsOf = (member: TestMember): string => join(member.folder, "logs");
+    for (const member of holders) await rename(logsOf(member), `${logsOf(member)}.volume`);
+    const outcomes = holders.map((member) =>
+      Promise.race([member.says(/so it does not vote/), serving(member)]),
+    );
+    await start(...ensemble.members);
+    for (const outcome of outcomes) expect(await outcome).to.include("so it does not vote");
+    await Promise.all(holders.map((member) => member.stop()));
+    for (const member of holders) {
+      await rm(logsOf(member), { recursive: true });
+      await rename(`${logsOf(member)}.volume`, logsOf(member));
+    }
+    await Promise.all([...ensemble.members.map(serving), start(...holders)]);
+    for (const member of ensemble.members) expect(await hasWrite(member)).to.equal(true);
+  });
+
   it("votes if the operator has created the file initialize", async () => {
     await remove("version-2");
     await remove("logs");

@@ -48,6 +48,8 @@ export interface Standing {
    * lead despite a digest mismatch without waiting for all voters.
    */
   readonly hasOverride?: boolean;
+  /** True if this server has lost its logs, and so knows that the ensemble has a history. */
+  readonly hasLostLogs?: boolean;
 }
 
 /** Times of an election, and whether it may change the configuration. */

@@ -10,7 +10,8 @@ import { noVote, type Candidate } from "./vote.ts";
  * history, it votes only if one of these holds:
  *
  * - Every quorum contains a server that has data and takes part in this round.
- * - All other voters take part, so waiting cannot produce a better candidate.
+ * - All other voters take part, so waiting cannot produce a better candidate. This does not apply to a server
+ *   that has lost only its logs: their volume may just not be mounted.
  *
  * While it abstains it keeps proposing itself, which shows the other servers that it is present and empty.
  *
@@ -46,19 +47,24 @@ export class EmptyVoterGuard {
   /** Whether this server may have lost data that the ensemble relies on. */
   isActive(standing: Standing, { committed }: ElectionConfigs): boolean {
     const { sid, currentEpoch, lastLoggedZxid, hasOverride = false } = standing;
-    if (currentEpoch !== 0n || hasOverride || this.#hasBootstrapped) return false;
-    if (lastLoggedZxid < 0n) return false;
+    if (currentEpoch !== 0n || hasOverride || lastLoggedZxid < 0n) return false;
+    if (!committed.votingMembers.has(sid)) return false;
+    if (standing.hasLostLogs === true) return true;
+    if (this.#hasBootstrapped) return false;
     // Data of epoch 0 comes from a standalone server. It is complete only until the ensemble has had a
     // leader. After that, it may be a snapshot whose logs are lost.
     if (lastLoggedZxid > 0n && !isAfterEpochZero(lastLoggedZxid) && !this.#hasSeenEpochNumber) return false;
-    if (!committed.votingMembers.has(sid)) return false;
     return this.#hasSeenEpoch || this.#hasSeenData || lastLoggedZxid > 0n;
   }
 
-  /** Returns the voters that this server waits for before it votes. The list is empty if it may vote. */
+  /**
+   * Returns the voters that this server waits for before it votes. The list is empty if it may vote, and has only
+   * this server if it waits for its own logs.
+   */
   awaitedVoters(standing: Standing, configs: ElectionConfigs, round: ReceivedVotes): bigint[] {
     if (!this.isActive(standing, configs)) return [];
-    const isFirstEpoch = !this.#hasSeenEpoch && standing.lastLoggedZxid === 0n;
+    const { hasLostLogs = false } = standing;
+    const isFirstEpoch = !hasLostLogs && !this.#hasSeenEpoch && standing.lastLoggedZxid === 0n;
     const absent: bigint[] = [];
     const unaccounted = new Set(votersOf(configs));
     for (const sid of votersOf(configs)) {
@@ -72,7 +78,8 @@ export class EmptyVoterGuard {
     const isProposed = lastSeen !== null && lastSeen.version > committed.version;
     const mayHideWrites =
       committed.containsQuorum(unaccounted) || (isProposed && lastSeen.containsQuorum(unaccounted));
-    return mayHideWrites ? absent : [];
+    if (!mayHideWrites) return [];
+    return hasLostLogs && absent.length === 0 ? [standing.sid] : absent;
   }
 }
 

@@ -40,7 +40,7 @@ export class CommitPoint {
 
   get isTreeCommitted(): boolean {
     const { lastZxid } = this.#data;
-    return lastZxid <= 0n || lastZxid === this.#committedZxid;
+    return lastZxid === 0n || lastZxid === this.#committedZxid;
   }
 
   /** The end of the log between two roles. An election compares this zxid, not that of the tree. */

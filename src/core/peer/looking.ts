@@ -103,6 +103,11 @@ export class Looking {
   /** Why this server withholds its vote or candidacy, and what an operator can do; null if it does not. */
   get waitReason(): string | null {
     const { awaitedVoters, isReluctant } = this.election;
+    if (awaitedVoters.includes(this.#parts.setup.sid))
+      return (
+        "this server has lost its logs, so it does not vote: too few voters have kept their data. Mount the " +
+        `volume of dataLogDir and restart the server. To vote now and accept that writes may be lost, ${overrideText}`
+      );
     if (awaitedVoters.length > 0)
       return (
         "this server is empty or has lost data, so it does not vote: acknowledged writes may exist only on " +
@@ -215,6 +220,7 @@ export class Looking {
       currentEpoch: data.lastZxid === -1n ? -1n : BigInt(data.epochs.current),
       isInDoubt: needsSnapshot,
       hasOverride: data.hasOverride,
+      hasLostLogs: data.hasLostLogs,
       standsEarly: learning.isAhead && !needsSnapshot,
     };
   }

@@ -56,6 +56,8 @@ export class PeerData {
    * member first serves clients.
    */
   hasOverride = false;
+  /** Whether this process has found its logs lost. That matters until it has synchronized. */
+  hasLostLogs = false;
   /** Null unless this server is a guest. */
   guest: GuestWitness | null = null;
 
@@ -96,6 +98,12 @@ export class PeerData {
     this.committedLog.clear();
     this.loader.reset();
     this.loader.snapshotLoaded(0n);
+  }
+
+  /** The member votes with epoch 0 from now on. The file currentEpoch stays, because the logs may return. */
+  loseLogs(): void {
+    this.hasLostLogs = true;
+    this.epochs.current = 0;
   }
 
   /** Whether the tree is lost, or had a digest mismatch or a possible gap when it was last read. */

@@ -90,7 +90,7 @@ export class PeerDisk {
   writeEpoch(which: EpochKind, epoch: number, done: () => void): void {
     this.#ask(async () => {
       // currentEpoch is written once the history of the epoch's leader is on disk.
-      if (which === "current") await this.#storage.acceptLogDirectory();
+      if (which === "current") await this.#storage.logDirectory.accept();
       await writeEpoch(this.#fileSystem, this.#options.folder, which, epoch);
       this.#host.input(done);
     });
@@ -255,7 +255,7 @@ export class PeerDisk {
     try {
       if (damage === null) {
         const { lastZxid, hasLostLogs } = await this.#storage.recover(loader, loader);
-        if (hasLostLogs) this.#data.epochs.current = 0;
+        if (hasLostLogs) this.#data.loseLogs();
         return lastZxid;
       }
     } catch (error) {

@@ -25,14 +25,11 @@ const fileBytesMax = 64;
  * new epoch. A server with a transaction of an epoch has everything before it, so the new epoch is written
  * now. DIFFERS: Apache refuses to start. A currentEpoch of 0 stays: it marks a member that has not
  * synchronized since it lost data. Throws ZabraError if the files contradict each other.
- *
- * @param hasLostLogs Makes the current epoch 0 too. The file stays as it is, because the logs may return.
  */
 export async function loadEpochs(
   disk: FileSystem,
   directory: string,
   lastZxid: bigint,
-  hasLostLogs = false,
 ): Promise<{ accepted: number; current: number }> {
   const fileSystem = nameFaults(disk, "DISK_FAULT");
   // -1 stands for a member without data, which may not even begin with an empty tree.
@@ -52,14 +49,14 @@ export async function loadEpochs(
     );
   if (ofZxid > current && current > 0) {
     await writeEpoch(fileSystem, directory, "current", ofZxid);
-    return { accepted, current: hasLostLogs ? 0 : ofZxid };
+    return { accepted, current: ofZxid };
   }
   if (accepted < current)
     throw refusal(
       `${directory}/${nameByKind.current}`,
       `says ${current}, and ${nameByKind.accepted} beside it says ${accepted}`,
     );
-  return { accepted, current: hasLostLogs ? 0 : current };
+  return { accepted, current };
 }
 
 /** Reads the epochs and writes nothing. Returns null if one is missing, or if they cannot be right. */

@@ -29,7 +29,7 @@ export function snapshotZxid(name: string): { zxid: bigint; compression: Snapsho
   return zxid === null ? null : { zxid, compression };
 }
 
-/** Beside a member's logs: the ID of that directory (`lostLogs.ts`). */
+/** Beside a member's logs: the ID of that directory (`logDirectory.ts`). */
 export const directoryIdName = "directoryId";
 /** Beside a member's snapshots: the ID of the directory that has its logs. */
 export const expectedDirectoryIdName = "expectedDirectoryId";

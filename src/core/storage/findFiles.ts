@@ -37,7 +37,7 @@ export interface StorageFiles {
   readonly unfinished: string[];
   /** Whether the folder of the logs was missing and has been created. */
   readonly hasNewLogFolder: boolean;
-  /** Whether a member's log directory is not the one that it has written to. Only `findMemberFiles` sets it. */
+  /** Whether a member's log directory is not the one that it has written to. Only `LogDirectory` sets it. */
   readonly hasLostLogs?: boolean;
 }
 

@@ -2,9 +2,10 @@ import { readableBytesMax } from "../readableBytes.ts";
 import { counterOf, formatHex } from "../../../protocol/longs.ts";
 import type { RecoveryEvents, SnapshotSink, TxnSink } from "./storageInterfaces.ts";
 import { datasyncMeanwhile } from "./awaitDatasync.ts";
+import { expectedDirectoryIdName } from "./fileNames.ts";
 import type { FileSystem } from "./fileSystem.ts";
 import { replayLogs } from "./logReplay.ts";
-import { findMemberFiles } from "./lostLogs.ts";
+import { LogDirectory } from "./logDirectory.ts";
 import { nameByContent, warnOfUnnamedSnapshot } from "./misnamedSnapshots.ts";
 import { nameFaults } from "./diskErrors.ts";
 import { SnapshotError } from "./snapshotError.ts";
@@ -47,7 +48,7 @@ export interface Recovered {
   readonly txnCount: number;
   /** Whether the operator had created the file `initialize`, which recovery deletes. */
   readonly hadInitializeFile: boolean;
-  /** Whether a member has lost its logs, and has not synchronized since (`lostLogs.ts`). */
+  /** Whether a member has lost its logs, and has not synchronized since (`logDirectory.ts`). */
   readonly hasLostLogs: boolean;
 }
 
@@ -62,7 +63,7 @@ const snapshotsTriedMax = 100;
  * When this returns, everything that was loaded would survive a power failure. That includes what a killed
  * process has written but not synced.
  *
- * @param random Makes the ID of a member's log directory. A caller that only reads needs none.
+ * @param logDirectory Checks a member's logs. A caller that only reads needs none of its own.
  */
 export async function recover(
   disk: FileSystem,
@@ -72,10 +73,10 @@ export async function recover(
   txnSink: TxnSink,
   events: RecoveryEvents,
   inflater: () => Inflater,
-  random: () => number = () => 0,
+  logDirectory = new LogDirectory(disk, folders, () => 0),
 ): Promise<Recovered> {
   const files = await (options.mayBeFilled === true
-    ? findMemberFiles(disk, folders, options.datadirAutocreate, random)
+    ? logDirectory.findFiles(options.datadirAutocreate)
     : findFiles(disk, folders, options.datadirAutocreate));
   const { hasLostLogs = false } = files;
   const fileSystem = nameFaults(disk, "DISK_FAULT");
@@ -229,7 +230,9 @@ function warnOfLostLogs(
   const reason = hasNewLogFolder
     ? `the folder of the logs, ${folders.logs}, was missing and is made, though there is a snapshot up to ${formatHex(loaded)}`
     : `${folders.logs} is not the log directory that this member last wrote to, and its snapshot ends at ${formatHex(loaded)}`;
-  const consequence = hasLostLogs ? ". This member votes like an empty one until it has synchronized" : "";
+  const consequence = hasLostLogs
+    ? `. This member votes like an empty one until it has synchronized. If you have moved all its logs there, stop it and delete ${folders.snapshots}/${expectedDirectoryIdName}`
+    : "";
   events.warn(
     `${reason}. If its disk is not mounted, stop this server and mount it: what was logged after that snapshot is missing${consequence}`,
     { code: "MISSING_DATA", reason },

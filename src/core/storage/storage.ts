@@ -8,7 +8,7 @@ import type { FileSystem } from "./fileSystem.ts";
 import { replaceDamaged } from "./keepDamaged.ts";
 import { readHistory } from "./logHistory.ts";
 import { LogWriter } from "./logWriter.ts";
-import { acceptLogDirectory } from "./lostLogs.ts";
+import { LogDirectory } from "./logDirectory.ts";
 import type { CommittedProposal } from "./committedLog.ts";
 import { purgeFolders } from "./purge.ts";
 import { recover, type Recovered } from "./recovery.ts";
@@ -120,6 +120,7 @@ export interface ServerStorage extends TxnLog {
 
 /** The storage in Apache's version-2 folders. */
 export class Storage implements ServerStorage {
+  readonly logDirectory: LogDirectory;
   readonly #options: StorageOptions;
   readonly #tools: StorageTools;
   readonly #events: StorageEvents;
@@ -140,6 +141,7 @@ export class Storage implements ServerStorage {
     this.#options = options;
     this.#tools = tools;
     this.#events = events;
+    this.logDirectory = new LogDirectory(tools.fileSystem, options.folders, tools.random);
     this.#trigger = new SnapshotTrigger(options.snapCount, options.snapSizeLimitBytes, tools.random);
     this.#log = this.#newLog();
   }
@@ -200,7 +202,7 @@ export class Storage implements ServerStorage {
    * ZabraError.
    */
   async recover(snapshotSink: SnapshotSink, txnSink: TxnSink): Promise<Recovered> {
-    const { fileSystem, inflater, random } = this.#tools;
+    const { fileSystem, inflater } = this.#tools;
     const options = this.#options;
     this.#isWhole = false;
     const recovered = await recover(
@@ -211,17 +213,12 @@ export class Storage implements ServerStorage {
       txnSink,
       this.#events,
       inflater,
-      random,
+      this.logDirectory,
     );
     this.#snapshotZxid = recovered.snapshotZxid;
     this.#log.baseZxid = recovered.lastZxid;
     this.#isWhole = true;
     return recovered;
-  }
-
-  /** Ends the state that `Recovered.hasLostLogs` reports; see `acceptLogDirectory`. */
-  acceptLogDirectory(): Promise<void> {
-    return acceptLogDirectory(this.#tools.fileSystem, this.#options.folders);
   }
 
   /**

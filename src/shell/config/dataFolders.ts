@@ -30,7 +30,7 @@ function adviseOnMissing({ ensemble, disk }: ServerConfig): string {
   const snapshots = join(disk.dataDir, "version-2");
   if (ensemble === null || !existsSync(join(snapshots, "currentEpoch"))) return "create it";
   if (existsSync(join(snapshots, expectedDirectoryIdName)))
-    return "mount its volume. If the logs are lost, create the directory, and the leader sends the data";
+    return "mount its volume. If the logs are lost, create the directory, and a leader sends the data";
   return (
     `mount its volume. If the logs are lost, move the files out of ${snapshots} before you create the ` +
     "directory. Otherwise this member votes without its logs, and the ensemble can lose acknowledged writes"

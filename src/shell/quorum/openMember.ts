@@ -43,13 +43,14 @@ export async function openMember(
   if (damage !== null && !hasQuorumOfOthers(ensemble))
     throw unrepaired(damage, "the other voters are no majority without it");
   const epochs = await (damage === null
-    ? loadEpochs(fileSystem, folder, lastZxid, loaded.recovered?.hasLostLogs)
+    ? loadEpochs(fileSystem, folder, lastZxid)
     : admitDamage(fileSystem, folder, damage));
   const warning = guest === undefined ? olderListWarning(ensemble, disk.dataDir, tree) : null;
   if (warning !== null) log.warn(warning);
   const data = new PeerData(tree, timeouts, committedLog, loader, epochs, lastZxid);
   data.repairsMs = await readRepairs(fileSystem, folder);
   data.hasOverride = loaded.recovered?.hadInitializeFile ?? false;
+  if (loaded.recovered?.hasLostLogs === true) data.loseLogs();
   data.guest = guest ?? null;
   if (damage !== null) data.lose(damage);
   // Like Apache, keeps a copy of zoo.cfg, because reconfigurations change the file.

@@ -1,10 +1,10 @@
 import { logsIn, scanLog } from "../transfer/scanLog.ts";
 import { constants, createReadStream, createWriteStream } from "node:fs";
-import { chmod, copyFile } from "node:fs/promises";
+import { chmod, copyFile, readFile } from "node:fs/promises";
 import { join } from "node:path";
 import { pipeline } from "node:stream/promises";
 import { createGzip } from "node:zlib";
-import { snapshotZxid } from "../../core/storage/fileNames.ts";
+import { directoryIdName, expectedDirectoryIdName, snapshotZxid } from "../../core/storage/fileNames.ts";
 import { hasCode } from "../../core/storage/fileSystem.ts";
 import type { StorageFolders } from "../../core/storage/findFiles.ts";
 import { judgeTailStrictly } from "../../core/storage/tailDamage.ts";
@@ -32,12 +32,29 @@ export async function copyFolder(
   target: string,
   options: CopyOptions,
 ): Promise<void> {
+  await rejectLostLogs(folders);
   for (let tries = 1; ; tries++)
     try {
       return await copyOnce(folders, target, options);
     } catch (error) {
       if (!hasCode(error, "ENOENT") || tries === triesMax) throw error;
     }
+}
+
+/** Rejects if a member's log directory is not the one that it last wrote to (`LogDirectory`). */
+async function rejectLostLogs({ snapshots, logs }: StorageFolders): Promise<void> {
+  const readId = (path: string): Promise<string | null> =>
+    readFile(path, "utf8").catch((error: unknown) => {
+      if (hasCode(error, "ENOENT")) return null;
+      throw error;
+    });
+  const expected = await readId(join(snapshots, expectedDirectoryIdName));
+  if (expected === null || expected === (await readId(join(logs, directoryIdName)))) return;
+  throw new ZabraError(
+    `${logs} is not the log directory of the member with the snapshots in ${snapshots}, so the backup could lack writes`,
+    "name its dataLogDir and mount that volume, or back up another member",
+    { code: "FAILED" },
+  );
 }
 
 async function copyOnce(folders: StorageFolders, target: string, options: CopyOptions): Promise<void> {

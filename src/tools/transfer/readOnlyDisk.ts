@@ -16,6 +16,7 @@ export const unchanging: Omit<FileHandle, "read" | "size" | "close"> = {
  * changes nothing: a recovery from it leaves the data as it is, and a server may use the folders meanwhile.
  */
 export function readOnlyDisk(shows: (entry: DirectoryEntry) => boolean): FileSystem {
+  const created = new Set<string>();
   return {
     async open(path, mode) {
       if (mode === "w" || mode === "wx")
@@ -28,8 +29,9 @@ export function readOnlyDisk(shows: (entry: DirectoryEntry) => boolean): FileSys
         close: () => file.close(),
       };
     },
-    list: async (directory) => (await nodeFileSystem.list(directory))?.filter(shows) ?? null,
-    makeDirectory: ignore,
+    list: async (directory) =>
+      (await nodeFileSystem.list(directory))?.filter(shows) ?? (created.has(directory) ? [] : null),
+    makeDirectory: async (directory) => void created.add(directory),
     rename: ignore,
     remove: ignore,
     syncDirectory: ignore,

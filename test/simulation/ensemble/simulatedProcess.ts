@@ -181,11 +181,12 @@ export class SimulatedProcess
       await storage.takeSnapshot(tree.snapshot(lastZxid, timeouts));
     const epochs = await (isDamaged
       ? admitDamage(fileSystem, folder, recovered)
-      : loadEpochs(fileSystem, folder, lastZxid, recovered.hasLostLogs));
+      : loadEpochs(fileSystem, folder, lastZxid));
     const data = new PeerData(tree, timeouts, committedLog, loader, epochs, lastZxid);
     data.repairsMs = await readRepairs(fileSystem, folder);
     if (isDamaged) data.lose(recovered);
     else data.hasOverride = recovered.hadInitializeFile;
+    if (!isDamaged && recovered.hasLostLogs) data.loseLogs();
     if (!this.isAlive) return;
     this.#data = data;
     const disk = new PeerDisk(

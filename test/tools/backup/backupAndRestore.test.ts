@@ -158,6 +158,14 @@ describe("zabra backup and zabra restore", function () {
     await apart.stop();
   });
 
+  it("reject a member whose log directory has been replaced", async () => {
+    const data = join(folder, "data");
+    writeFileSync(join(data, "version-2", "expectedDirectoryId"), "1");
+    const { code, stderr } = await runTool("backup", backups, "--from", data);
+    expect(code).to.equal(1);
+    expect(stderr).to.include("is not the log directory of the member");
+  });
+
   it("reject a log whose last record is complete but has a wrong length", async () => {
     const data = goldenDiskPath("damaged_len_beyond/data");
     const { code, stderr } = await runTool("backup", backups, "--from", data);

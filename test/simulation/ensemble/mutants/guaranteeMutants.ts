@@ -45,7 +45,7 @@ export const guaranteeMutants: Mutants = {
         before: "const isFlipped = flippedPlaces(",
         after: "const isFlipped = recordsBehind > 0 && flippedPlaces(",
       },
-      { file: "storage/logReplay.ts", before: "sink.onPossibleGap?.()", after: "void 0" },
+      { file: "storage/logReplay.ts", before: "+ 1n) sink.onPossibleGap?.()", after: "+ 1n) void 0" },
       {
         file: "election/reluctantCandidate.ts",
         before: "if (this.#standing.hasOverride === true) return true;",
@@ -97,8 +97,8 @@ export const guaranteeMutants: Mutants = {
   "general: a member with a replaced log disk votes": {
     patches: [
       {
-        file: "storage/lostLogs.ts",
-        before: "hasLostLogs: actual !== expected",
+        file: "storage/logDirectory.ts",
+        before: "hasLostLogs: true",
         after: "hasLostLogs: files.hasNewLogFolder",
       },
     ],

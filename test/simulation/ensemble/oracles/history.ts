@@ -167,7 +167,10 @@ export class History {
       const path = op.record.path ?? "";
       const znode = tree.get(path);
       if (znode === null || znode.numChildren > 0 || (znode.kind !== "container" && znode.kind !== "ttl"))
-        this.#verdicts.violated(`${hex(zxid)} removes ${path}, which is no empty container or TTL znode`);
+        this.#verdicts.lostData(
+          `${hex(zxid)} removes ${path}, which is no empty container or TTL znode`,
+          true,
+        );
       tree.delete(path, zxid);
     } else if (op.type === OpCode.multi) {
       const paths = op.record.flatMap((each) =>

@@ -46,7 +46,11 @@ export function ttl(host: WorkloadHost): Workload {
       if (host.hasClockJumped || epochOf(zxid) !== epochOf(made.zxid)) return;
       const ageMs = host.time.nowMs - sentMs;
       if (ageMs * clockRateMax < ttlMs)
-        host.violated(`${path} is gone after ${Math.round(ageMs)} ms of its TTL of ${ttlMs}`);
+        // The last release removes a znode that has been renewed.
+        host.violatedUnless(
+          host.lastReleaseExcuse(host.sids),
+          `${path} is gone after ${Math.round(ageMs)} ms of its TTL of ${ttlMs}`,
+        );
       return host.met("TTLs ended");
     }
   }

@@ -39,6 +39,12 @@ describe("CommitPoint", () => {
     expect(commitPoint.isTreeCommitted).to.equal(true);
   });
 
+  it("has nothing to serve without a database", () => {
+    const { commitPoint, data } = new Member();
+    data.lastZxid = -1n;
+    expect(commitPoint.isTreeCommitted).to.equal(false);
+  });
+
   it("does not trust the tree after a role that was never established", () => {
     const { commitPoint, data } = new Member().loseQuorum();
     commitPoint.applyDeferred();

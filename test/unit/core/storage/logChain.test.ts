@@ -1,6 +1,7 @@
 import { expect } from "chai";
 import { zxidOf } from "../../../../protocol/longs.ts";
 import { writeAt } from "../../../../src/core/storage/fileSystem.ts";
+import { previousZxidForHeader } from "../../../../src/core/storage/logChain.ts";
 import { Storage } from "../../../../src/core/storage/storage.ts";
 import { ZabraError } from "../../../../src/core/zabraError.ts";
 import { gzipDeflater, gzipInflater } from "../../../../src/shell/disk/gzip.ts";
@@ -136,6 +137,17 @@ describe("a log before an epoch boundary", () => {
       }
     }
     expect([...outcomes]).to.deep.equal(["complete"]);
+  });
+
+  it("is left to the digests if the next log follows a snapshot of the start of an epoch", async () => {
+    const disk = await writeThreeEpochs();
+    const field = previousZxidForHeader(zxidOf(2, 0), zxidOf(3, 1));
+    await disk.remove(olderLog);
+    await edit(disk, newestLog, (bytes) => {
+      new DataView(bytes.buffer).setBigInt64(8, field);
+      return bytes;
+    });
+    expect(await recover(disk)).to.equal("possible gap");
   });
 
   it("may have a torn record after its last transaction", async () => {

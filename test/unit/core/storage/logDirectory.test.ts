@@ -1,6 +1,6 @@
 import { expect } from "chai";
 import { loadEpochs, writeEpoch } from "../../../../src/core/storage/epochFiles.ts";
-import { acceptLogDirectory, findMemberFiles } from "../../../../src/core/storage/lostLogs.ts";
+import { LogDirectory } from "../../../../src/core/storage/logDirectory.ts";
 import { replaceText } from "../../../../src/core/storage/replaceFile.ts";
 import { SeededRandom } from "../../../simulation/random.ts";
 import { diskError, SimulatedDisk } from "../../../simulation/simulatedDisk.ts";
@@ -12,20 +12,22 @@ const replacement = "/unmounted/version-2";
 describe("the currentEpoch with which a member votes", () => {
   const random = new SeededRandom(1);
   let disk: SimulatedDisk;
+  let directory: LogDirectory;
 
   /** Starts once with each of these log directories, and returns the epochs. */
   async function start(...directories: string[]): Promise<number[]> {
     const epochs: number[] = [];
     for (const logs of directories) {
-      const { hasLostLogs } = await findMemberFiles(disk, { snapshots, logs }, true, () => random.next());
-      epochs.push((await loadEpochs(disk, snapshots, 0n, hasLostLogs)).current);
+      directory = new LogDirectory(disk, { snapshots, logs }, () => random.next());
+      const { hasLostLogs } = await directory.findFiles(true);
+      epochs.push(hasLostLogs === true ? 0 : (await loadEpochs(disk, snapshots, 0n)).current);
     }
     return epochs;
   }
 
   async function createDataOfApache(): Promise<void> {
     disk = new SimulatedDisk();
-    for (const directory of [snapshots, original]) await disk.makeDirectory(directory);
+    for (const path of [snapshots, original]) await disk.makeDirectory(path);
     for (const kind of ["accepted", "current"] as const) await writeEpoch(disk, snapshots, kind, 3);
     await replaceText(disk, snapshots, "snapshot.0", "x");
     await replaceText(disk, original, "log.1", "x");
@@ -46,19 +48,17 @@ describe("the currentEpoch with which a member votes", () => {
     ]);
   });
 
-  it("stays if the start that adopts moved logs fails at any operation", async () => {
+  it("stays if the first start fails at any operation", async () => {
     for (let count = 0, hasFailed = true; hasFailed; count++) {
       await createDataOfApache();
-      await start(original);
-      disk.put(`${replacement}/log.1`, Uint8Array.of(1));
       let left = count;
       disk.fault = ({ path }) => (left-- <= 0 ? diskError("EIO", path) : null);
-      hasFailed = await start(replacement).then(
+      hasFailed = await start(original).then(
         () => false,
         () => true,
       );
       disk = disk.crash(random);
-      expect(await start(replacement, original)).to.deep.equal([3, 0]);
+      expect(await start(original, replacement)).to.deep.equal([3, 0]);
     }
   });
 
@@ -74,9 +74,26 @@ describe("the currentEpoch with which a member votes", () => {
       expect(await start(snapshots, original)).to.deep.equal([0, 3]);
     });
 
-    it("stays if the logs are moved to the snapshots", async () => {
-      await disk.rename(`${original}/log.1`, `${snapshots}/log.1`);
+    it("is 0 with logs that have no ID, until the operator vouches for them", async () => {
+      disk.put(`${replacement}/log.1`, Uint8Array.of(1));
+      expect(await start(replacement)).to.deep.equal([0]);
+      disk.erase(`${snapshots}/expectedDirectoryId`);
+      expect(await start(replacement)).to.deep.equal([3]);
+    });
+
+    it("stays if all files of the log directory are moved to the snapshots", async () => {
+      for (const name of ["log.1", "directoryId"])
+        await disk.rename(`${original}/${name}`, `${snapshots}/${name}`);
       expect(await start(snapshots, snapshots)).to.deep.equal([3, 3]);
+    });
+
+    it("is 0 after the old volume was mounted under the running server", async () => {
+      const mount = disk.unmount(original);
+      await start(original);
+      await directory.accept();
+      mount(disk);
+      expect(await directory.accept().catch((error: unknown) => error)).to.include({ code: "LOST_FOLDER" });
+      expect(await start(original)).to.deep.equal([0]);
     });
 
     it("stays 0 after an interrupted synchronization", async () => {
@@ -87,7 +104,7 @@ describe("the currentEpoch with which a member votes", () => {
 
     it("counts again after a synchronization, but no longer with the old volume", async () => {
       await start(replacement);
-      await acceptLogDirectory(disk, { snapshots, logs: replacement });
+      await directory.accept();
       expect(await start(replacement, replacement, original, original)).to.deep.equal([3, 3, 0, 0]);
     });
   });
