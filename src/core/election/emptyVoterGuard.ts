@@ -58,8 +58,8 @@ export class EmptyVoterGuard {
   }
 
   /**
-   * Returns the voters that this server waits for before it votes. The list is empty if it may vote, and has only
-   * this server if it waits for its own logs.
+   * Returns the voters that this server waits for before it votes. The list is empty if it may vote, and
+   * has only this server if it waits for its own logs.
    */
   awaitedVoters(standing: Standing, configs: ElectionConfigs, round: ReceivedVotes): bigint[] {
     if (!this.isActive(standing, configs)) return [];

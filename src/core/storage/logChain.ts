@@ -29,7 +29,9 @@ function encodeField(epochDistance: number, counter: number): bigint {
   return BigInt.asIntN(64, (BigInt(checksum) << 48n) | (BigInt(epochDistance) << 32n) | BigInt(counter));
 }
 
-/** Reads the last zxid before a log from its header. Returns null if the header has none, or a corrupt one. */
+/**
+ * Reads the last zxid before a log from its header. Returns null if the header has none, or a corrupt one.
+ */
 export async function readPreviousZxid(file: ReadableFile, log: LogFile): Promise<bigint | null> {
   if (counterOf(log.zxid) > 1) return null;
   const header = new Uint8Array(logHeaderBytes);

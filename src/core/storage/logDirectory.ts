@@ -13,9 +13,9 @@ const unknownId = "unknown";
  * Detects that a member has lost its logs but kept its dataDir. Such a member has forgotten writes that it
  * acknowledged, so it must not count as a voter with data until it has synchronized.
  *
- * A separate log directory gets a random ID, and dataDir records the ID that it expects. While the two differ,
- * the logs count as lost. A volume that is mounted late has the expected ID, so nothing is lost. After the
- * member has synchronized into a new directory, the old volume no longer matches.
+ * A separate log directory gets a random ID, and dataDir records the ID that it expects. While the two
+ * differ, the logs count as lost. A volume that is mounted late has the expected ID, so nothing is lost.
+ * After the member has synchronized into a new directory, the old volume no longer matches.
  *
  * DIFFERS: Apache ZooKeeper votes with its last snapshot.
  */
@@ -39,7 +39,8 @@ export class LogDirectory {
     let expected: string | null = null;
     const readExpected = (): Promise<string | null> =>
       readText(fileSystem, snapshots, expectedDirectoryIdName);
-    // In a dataDir of ZooKeeper or an earlier release, the missing directory is the only evidence of the loss.
+    // In a dataDir of ZooKeeper or an earlier release, the missing directory is the only evidence of the
+    // loss.
     const files = await findFiles(this.#disk, this.#folders, datadirAutocreate, async () => {
       if ((await readExpected()) !== null) return;
       expected = unknownId;
@@ -70,8 +71,8 @@ export class LogDirectory {
   }
 
   /**
-   * Records that the directory is complete. Call it when the member has the history of a leader on disk. Throws
-   * ZabraError if another directory has taken its place, because the logs are then in two places.
+   * Records that the directory is complete. Call it when the member has the history of a leader on disk.
+   * Throws ZabraError if another directory has taken its place, because the logs are then in two places.
    */
   async accept(): Promise<void> {
     if (this.#id === null) return;

@@ -25,7 +25,10 @@ export function checkReach(settings: Settings, dataDir: string, stat = statSync)
   }
 }
 
-/** Without a recorded ID, only the missing directory shows that the logs are lost, and creating it hides that. */
+/**
+ * Without a recorded ID, only the missing directory shows that the logs are lost, and creating it hides
+ * that.
+ */
 function adviseOnMissing({ ensemble, disk }: ServerConfig): string {
   const snapshots = join(disk.dataDir, "version-2");
   if (ensemble === null || !existsSync(join(snapshots, "currentEpoch"))) return "create it";

@@ -286,8 +286,8 @@ export class LeaderWrites implements Writes, ExpirySink<ClientConnection> {
   }
 
   /**
-   * Deletes a container that has lost its children, or a TTL node whose time is over. Does nothing if the znode
-   * has been modified or replaced since it had `mzxid`, even by a write that is not committed yet.
+   * Deletes a container that has lost its children, or a TTL node whose time is over. Does nothing if the
+   * znode has been modified or replaced since it had `mzxid`, even by a write that is not committed yet.
    *
    * DIFFERS: Apache deletes it then too, even if it is now a persistent znode.
    */
