@@ -1,4 +1,4 @@
-import { APACHE_ROWS, OWN_ROWS } from "./keyTable.ts";
+import { APACHE_3_10_ROWS, APACHE_ROWS, OWN_ROWS } from "./keyTable.ts";
 import type { KeyClass, KeyKind, KeyRow, ValueKind } from "./keyTable.ts";
 
 /** Description of one configuration key of Apache. */
@@ -30,8 +30,10 @@ const PATTERNS: readonly (readonly [string, string])[] = [
 
 const OWN_KEYS: readonly KeySpec[] = OWN_ROWS.map(keySpec);
 
+const ALL_KEYS: readonly KeySpec[] = [...KEYS, ...APACHE_3_10_ROWS.map(keySpec), ...OWN_KEYS];
+
 const serverKeyByName = new Map<string, KeySpec>();
-for (const spec of [...KEYS, ...OWN_KEYS]) {
+for (const spec of ALL_KEYS) {
   if (isServerKind(spec.kind)) serverKeyByName.set(spec.name, spec);
 }
 
@@ -67,7 +69,7 @@ export function isOwnKey(name: string): boolean {
 
 /** Whether only clients, tests or Apache itself use this name, so it means nothing on a server. */
 export function isForeignKey(name: string): boolean {
-  return findKey(name) === undefined && KEYS.some((spec) => spec.name === name);
+  return findKey(name) === undefined && ALL_KEYS.some((spec) => spec.name === name);
 }
 
 /** Returns the name of the system property for a key. */

@@ -375,7 +375,32 @@ export const OWN_ROWS: readonly KeyRow[] = [
   ["zabra.console", "prop", "false", "H", "boolean"],
   ["zabra.consoles", "prop", "none", "H", "list"],
   ["zabra.linearizableReads", "prop", "false", "H", "boolean"],
-  // Those of Apache's next minor version.
+];
+
+/** Settings that Apache ZooKeeper 3.10 added. */
+export const APACHE_3_10_ROWS: readonly KeyRow[] = [
+  // DIFFERS: no limits by default, as in 3.9. The defaults of 3.10 are 1000 operations and 64 MiB.
+  ["multiRead.maxOps", "prop", "0", "H", "int"],
+  ["multiRead.maxResponseBytes", "prop", "0", "H", "long"],
+  ["kerberos.shutdownTimeoutMs", "prop", "5000", "N", "long"],
+  ["ssl.client.keyStore.location", "prop", "none", "H", "path"],
+  ["ssl.client.keyStore.password", "prop", "none", "H", "secret"],
+  ["ssl.client.keyStore.passwordPath", "prop", "none", "H", "path"],
+  ["ssl.client.keyStore.type", "prop", "by extension", "H", "text"],
+  ["ssl.server.trustStore.location", "prop", "none", "H", "path"],
+  ["ssl.server.trustStore.password", "prop", "none", "H", "secret"],
+  ["ssl.server.trustStore.passwordPath", "prop", "none", "H", "path"],
+  ["ssl.server.trustStore.type", "prop", "by extension", "H", "text"],
+  ["ssl.quorum.client.keyStore.location", "prop", "none", "H", "path"],
+  ["ssl.quorum.client.keyStore.password", "prop", "none", "H", "secret"],
+  ["ssl.quorum.client.keyStore.passwordPath", "prop", "none", "H", "path"],
+  ["ssl.quorum.client.keyStore.type", "prop", "by extension", "H", "text"],
+  ["ssl.quorum.server.trustStore.location", "prop", "none", "H", "path"],
+  ["ssl.quorum.server.trustStore.password", "prop", "none", "H", "secret"],
+  ["ssl.quorum.server.trustStore.passwordPath", "prop", "none", "H", "path"],
+  ["ssl.quorum.server.trustStore.type", "prop", "by extension", "H", "text"],
+  ["metricsProvider.prometheusMetricsSummaryRotateIntervalSeconds", "cfg", "60", "N", "int"],
+  ["metricsProvider.httpVersion", "cfg", "11", "N", "int"],
   ["metricsProvider.httpsPort", "cfg", "none", "H", "port"],
   ["metricsProvider.ssl.keyStore.location", "cfg", "none", "H", "path"],
   ["metricsProvider.ssl.keyStore.password", "cfg", "none", "H", "secret"],
@@ -389,4 +414,7 @@ export const OWN_ROWS: readonly KeyRow[] = [
   ["metricsProvider.ssl.want.client.auth", "cfg", "true", "H", "boolean"],
   ["metricsProvider.ssl.enabledProtocols", "cfg", "none", "H", "list"],
   ["metricsProvider.ssl.ciphersuites", "cfg", "none", "H", "list"],
+  ["hostProvider.dnsSrvRefreshIntervalSeconds", "client", "60", "-", "long"],
+  ["sasl.client.allowReverseDnsLookup", "client", "false", "-", "boolean"],
+  ["shuffleDnsResponse", "client", "false", "-", "boolean"],
 ];
