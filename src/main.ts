@@ -1,4 +1,5 @@
 import { parseCommand, type Command } from "./shell/cli/commandLine.ts";
+import { runAndExit, stopFlushTimeoutMs } from "./shell/cli/processExit.ts";
 import { nameServerProcess } from "./shell/cli/processName.ts";
 import { stopSignals } from "./shell/cli/signals.ts";
 
@@ -7,8 +8,8 @@ import { stopSignals } from "./shell/cli/signals.ts";
  * separate modules. The build joins all modules into one file, where it would gain nothing
  * (scripts/joinModules.mjs).
  */
-async function main(): Promise<number> {
-  const command = await parseCommand(process.argv.slice(2));
+async function main(words: readonly string[]): Promise<number> {
+  const command = await parseCommand(words);
   switch (command.kind) {
     case "exit":
       return command.exitCode;
@@ -87,6 +88,11 @@ function benchStop(): AbortSignal {
   return stopped.signal;
 }
 
+/** These commands run until they are stopped. A parent that does not read their output must not block that. */
+const services = new Set(["dev", "ensemble", "console"]);
+const words = process.argv.slice(2);
+const isService = services.has(words.find((word) => !word.startsWith("-")) ?? "");
+
 // The build wraps this module in a function that is not async (scripts/bundle.mjs), so `await` is not allowed
 // here.
-void main().then((exitCode) => process.exit(exitCode));
+void runAndExit(() => main(words), isService ? stopFlushTimeoutMs : Infinity);

@@ -1,5 +1,5 @@
 import type { ToolName } from "../shell/cli/toolNames.ts";
-import { errorCode, errorText, isError } from "../core/thrown.ts";
+import { errorText, isError } from "../core/thrown.ts";
 import { visibleText } from "../core/visibleText.ts";
 import { ExitCode } from "../shell/exitCodes.ts";
 import { ZabraError } from "../core/zabraError.ts";
@@ -21,12 +21,6 @@ const tools: Readonly<Record<ToolName, () => Promise<RunTool>>> = {
  * Runs a tool. Resolves with the exit code of the process. A `ZabraError` becomes a line on standard error.
  */
 export async function runTool(name: ToolName, words: readonly string[]): Promise<number> {
-  process.stdout.on("error", (error) => {
-    // The reader has all that it wants, as with `| head`. The tool goes on to its own exit code.
-    if (errorCode(error) === "EPIPE") return;
-    process.stderr.write(`zabra ${name}: cannot write: ${errorText(error)}\n`);
-    process.exit(ExitCode.UNEXPECTED_ERROR);
-  });
   const run = await tools[name]();
   try {
     return await run(words);

@@ -1,3 +1,4 @@
+import { runAndExit } from "../shell/cli/processExit.ts";
 import { toolCall } from "../shell/cli/toolNames.ts";
 import { runTool } from "./runTool.ts";
 
@@ -8,4 +9,4 @@ import { runTool } from "./runTool.ts";
 
 const call = toolCall(process.argv.slice(2));
 if (call === null) throw new Error("the command line names no tool");
-void runTool(call.name, call.words).then((exitCode) => process.exit(exitCode));
+void runAndExit(() => runTool(call.name, call.words));

@@ -1,8 +1,9 @@
+import { writeSync } from "node:fs";
 import { nodeFault } from "./nodeVersion.ts";
 
 // Imported first. Ends the program on an older Node with one sentence instead of a stack trace.
 
 if (nodeFault !== null) {
-  process.stderr.write(`${nodeFault}\n`);
+  writeSync(2, `${nodeFault}\n`);
   process.exit(1);
 }

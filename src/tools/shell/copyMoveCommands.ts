@@ -14,6 +14,7 @@ import {
 import { bytesOf } from "../../core/changes/opBatches.ts";
 import { opsOf } from "../../core/changes/treeChanges.ts";
 import { walk } from "../../core/changes/znodeWalk.ts";
+import { flushOutput, stopFlushTimeoutMs } from "../../shell/cli/processExit.ts";
 import { stopSignals } from "../../shell/cli/signals.ts";
 import { ZabraError } from "../../core/zabraError.ts";
 import { ChangeTally } from "../transfer/changeTally.ts";
@@ -104,7 +105,10 @@ const cp: CliCommand = {
     } finally {
       for (const name of stopSignals) process.off(name, onSignal);
       // The program ends by the signal, as it does without a copy.
-      if (stop.signal.aborted) process.kill(process.pid, String(stop.signal.reason));
+      if (stop.signal.aborted) {
+        await flushOutput(stopFlushTimeoutMs);
+        process.kill(process.pid, String(stop.signal.reason));
+      }
     }
     const copied = countOf(copy);
     output.show({ copied }, () => `copied ${copied} znodes`);
