@@ -1,6 +1,7 @@
+import { signedCrc32 } from "../../protocol/checksums.ts";
 import { formatHex } from "../../protocol/longs.ts";
 import { openAclId } from "../../src/core/tree/aclTable.ts";
-import { nodeDigest } from "../../src/core/znode/nodeDigest.ts";
+import { contentDigest, isUncounted, nodeDigest, statDigest } from "../../src/core/znode/nodeDigest.ts";
 import { noNode } from "../../src/core/tree/nodeRef.ts";
 import type { Tree } from "../../src/core/tree/tree.ts";
 import { statBytes } from "../../src/core/znode/statLayout.ts";
@@ -60,6 +61,19 @@ export function digestFromScratch(tree: Tree): bigint {
     const ref = tree.find(path);
     tree.copyStat(ref, stat);
     sum += BigInt(nodeDigest(path, tree.data(ref), stat, 0) >>> 0);
+  }
+  return BigInt.asUintN(64, sum);
+}
+
+/** Returns the digest that a JVM computes if it encodes paths with `encode`. */
+export function digestInCharset(tree: Tree, encode: (path: string) => Uint8Array): bigint {
+  let sum = 0n;
+  for (const path of allPaths(tree)) {
+    if (isUncounted(path)) continue;
+    const ref = tree.find(path);
+    const bytes = encode(path);
+    const content = contentDigest(path, tree.data(ref), signedCrc32(bytes, 0, bytes.length));
+    sum += BigInt(statDigest(content, tree.statBlock(ref), tree.statAt(ref)) >>> 0);
   }
   return BigInt.asUintN(64, sum);
 }

@@ -7,6 +7,7 @@ import type { EpochKind } from "../storage/epochFiles.ts";
 import type { PreparedState } from "../storage/storage.ts";
 import type { RestoredState } from "../server/upkeep/restoredState.ts";
 import type { ConnectedLearner } from "../zab/leader/connectedLearner.ts";
+import { DigestRecovery } from "../zab/learner/digestRecovery.ts";
 import type { LeaderHistory, LearnerHistory, Proposed } from "../zab/roleOwner.ts";
 import type { HistoryDone } from "../storage/diskHistories.ts";
 import type { StoredConfigs } from "./storedConfigs.ts";
@@ -22,6 +23,7 @@ export class PeerHistory implements LearnerHistory, LeaderHistory {
   readonly data: PeerData;
   /** Whether the tree differs from the leader's, or from the digests in the log. */
   needsSnapshot: boolean;
+  readonly digestRecovery = new DigestRecovery();
   /**
    * False after a leader asked for a truncation that was impossible, because the transactions are in a
    * snapshot and not in the log. The next leader is then asked for a whole snapshot.

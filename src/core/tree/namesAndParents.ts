@@ -38,6 +38,13 @@ export class NamesAndParents {
     return this.#parents.get(slot) !== nobody;
   }
 
+  /** Whether the name is pure ASCII. */
+  isAscii(slot: NodeRef): boolean {
+    return (
+      this.#names.lengthOf(slot) === 0 || this.#names.memoryOf(slot)[this.#names.startOf(slot)] !== isWide
+    );
+  }
+
   /**
    * Sets the name of an unused slot: the part of `path` from `start` on. Only the root has the parent noNode.
    */

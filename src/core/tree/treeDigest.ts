@@ -1,7 +1,9 @@
 import { signedCrc32 } from "../../../protocol/checksums.ts";
 import { assert } from "../assert.ts";
+import { usAscii, type JvmCharset } from "../java/jvmCharset.ts";
 import type { StoredNode } from "../storage/storedNode.ts";
 import { contentDigest, DigestSum, isUncounted, statDigest } from "../znode/nodeDigest.ts";
+import { CharsetDigests } from "./charsetDigests.ts";
 import { LateDigests } from "./lateDigests.ts";
 import type { NodeRef, DigestMismatch, KnownDigests } from "./nodeRef.ts";
 import type { NodeTable } from "./nodeTable.ts";
@@ -18,8 +20,14 @@ export class TreeDigest {
   readonly #late: LateDigests;
   /** The digest in the snapshot, until all digests are computed. */
   #trusted: { readonly zxid: bigint; readonly digest: bigint } | null = null;
+  readonly #legacyCharsets: () => readonly JvmCharset[];
+  /** Empty until a digest does not match in UTF-8. US-ASCII, the usual cause, comes first and by itself. */
+  readonly #byCharset: CharsetDigests[] = [];
+  /** The charset that matched last; null for UTF-8. */
+  #matched: { readonly digests: CharsetDigests; readonly index: number } | null = null;
 
-  constructor(nodes: NodeTable, isEnabled: boolean) {
+  constructor(nodes: NodeTable, isEnabled: boolean, legacyCharsets: () => readonly JvmCharset[]) {
+    this.#legacyCharsets = legacyCharsets;
     this.#nodes = nodes;
     this.#isEnabled = isEnabled;
     this.#late = new LateDigests(nodes);
@@ -29,6 +37,46 @@ export class TreeDigest {
     this.sum.clear();
     this.#late.clear();
     this.#trusted = null;
+    this.#byCharset.length = 0;
+    this.#matched = null;
+  }
+
+  /** See `TreeReads.matchesDigest`. */
+  matches(expected: bigint): boolean {
+    if (this.sum.is(expected)) {
+      // While all paths are ASCII, a match does not tell the charset.
+      if (this.#matched?.digests.hasNonAsciiPaths === true) this.#matched = null;
+      return true;
+    }
+    if (!this.hasNonAsciiPaths()) return false;
+    const gap = expected - this.sum.toBigInt();
+    if (this.#findCharset(this.#byCharset[0], gap)) return true;
+    this.#byCharset[1] ??= new CharsetDigests(this.#nodes, this.#legacyCharsets());
+    return this.#findCharset(this.#byCharset[1], gap);
+  }
+
+  #findCharset(digests: CharsetDigests, gap: bigint): boolean {
+    const index = digests.gaps.findIndex((each) => each.is(gap));
+    if (index >= 0) this.#matched = { digests, index };
+    return index >= 0;
+  }
+
+  hasNonAsciiPaths(): boolean {
+    assert(!this.isOwed, "charsets were compared before all digests were computed");
+    this.#byCharset[0] ??= new CharsetDigests(this.#nodes, [usAscii]);
+    return this.#byCharset[0].hasNonAsciiPaths;
+  }
+
+  /** See `TreeReads.digestGap`. */
+  gapTo(expected: bigint): bigint {
+    if (this.matches(expected)) return 0n;
+    const ofCharset = this.#matched?.digests.gaps[this.#matched.index].toBigInt() ?? 0n;
+    return BigInt.asUintN(64, expected - this.sum.toBigInt() - ofCharset);
+  }
+
+  /** See `TreeReads.charsetMask`. */
+  charsetMask(slot: NodeRef): number {
+    return this.#matched?.digests.masksOf(slot, this.#nodes.data.lengthOf(slot))[this.#matched.index] ?? 0;
   }
 
   /**
@@ -58,12 +106,14 @@ export class TreeDigest {
       known === null
         ? statDigest(nodes.content.get(slot), nodes.statBlock(slot), nodes.statAt(slot))
         : known.digest;
+    for (let i = 0; i < this.#byCharset.length; i++) this.#byCharset[i].onChange(slot, digest);
     this.sum.replace(nodes.digest.get(slot), digest);
     nodes.digest.set(slot, digest);
   }
 
   /** Must be called before the znode is removed. */
   deleted(slot: NodeRef): void {
+    for (let i = 0; i < this.#byCharset.length; i++) this.#byCharset[i].onDelete(slot);
     this.sum.subtract(this.#nodes.digest.get(slot));
   }
 

@@ -1,6 +1,7 @@
 import type { JuteWriter } from "../../../protocol/jute/writer.ts";
 import type { ACL } from "../../../protocol/records/client.ts";
 import { JavaHashSet } from "../java/javaHashSet.ts";
+import type { JvmCharset } from "../java/jvmCharset.ts";
 import { QuotaBook } from "./quota/quotaBook.ts";
 import { ownerKindAt, type OwnerKind, type OwnerRules } from "../znode/ephemeralOwner.ts";
 import type { DigestSum } from "../znode/nodeDigest.ts";
@@ -14,6 +15,8 @@ import { TreeDigest } from "./treeDigest.ts";
 /** The settings for reading owners, and whether digests are enabled. */
 export interface TreeRules extends OwnerRules {
   readonly digestEnabled: boolean;
+  /** Returns the charsets besides UTF-8 and US-ASCII in which a JVM may have computed a digest. */
+  readonly legacyCharsets?: () => readonly JvmCharset[];
 }
 
 /** The data of the tree in memory, and all methods that read it. `DataTree` adds the changes. */
@@ -31,7 +34,7 @@ export class TreeReads {
     this.nodes = new NodeTable(pathSeed);
     this.owned = new OwnedNodes(this.nodes);
     this.quotas = new QuotaBook(this.nodes);
-    this.digests = new TreeDigest(this.nodes, rules.digestEnabled);
+    this.digests = new TreeDigest(this.nodes, rules.digestEnabled, rules.legacyCharsets ?? (() => []));
   }
 
   /**
@@ -250,6 +253,29 @@ export class TreeReads {
   /** The digest of the tree, version 2, as unsigned 64 bits. */
   digest(): bigint {
     return this.digests.sum.toBigInt();
+  }
+
+  /**
+   * Whether a digest from a leader, a log or a snapshot is the digest of this tree, with paths in any known
+   * default charset of a JVM. Every check of such a digest must use this method. `owesDigests` must be false.
+   */
+  matchesDigest(expected: bigint): boolean {
+    return this.digests.matches(expected);
+  }
+
+  /** Returns 0 if `matchesDigest`, otherwise `expected` minus the digest in the charset that matched last. */
+  digestGap(expected: bigint): bigint {
+    return this.digests.gapTo(expected);
+  }
+
+  /** Returns the bits of a znode's digest that are flipped in the charset that matched last. */
+  charsetMask(ref: NodeRef): number {
+    return this.digests.charsetMask(ref);
+  }
+
+  /** Whether the digest depends on the charset. The first call scans the tree. */
+  hasNonAsciiPaths(): boolean {
+    return this.digests.hasNonAsciiPaths();
   }
 
   /** The running sum, from which `prep` predicts the digests of its transactions. */

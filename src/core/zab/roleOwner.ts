@@ -4,6 +4,7 @@ import type { ZooKeeperServer } from "../server/zooKeeperServer.ts";
 import type { EpochKind } from "../storage/epochFiles.ts";
 import type { HistoryDone } from "../storage/diskHistories.ts";
 import type { ConnectedLearner } from "./leader/connectedLearner.ts";
+import type { DigestRecovery } from "./learner/digestRecovery.ts";
 
 /** A transaction from the leader, as it is logged: header, record and digest. */
 export interface Proposed {
@@ -74,6 +75,7 @@ export interface LearnerHistory extends SyncHistory {
   committed(proposed: Proposed): void;
   /** The tree differs from those of the others. It serves nobody until a leader has sent a snapshot. */
   needsSnapshot: boolean;
+  readonly digestRecovery: DigestRecovery;
 }
 
 /** The history that a server brings its learners up to date from. */

@@ -7,6 +7,7 @@ import { ServerMetrics } from "../../core/stats/serverMetrics.ts";
 import type { Recovered } from "../../core/storage/recovery.ts";
 import type { ServerStorage } from "../../core/storage/storage.ts";
 import { DataTree } from "../../core/tree/dataTree.ts";
+import { legacyCharsets } from "../../node/jvmCharsets.ts";
 import { CommittedLog } from "../../core/storage/committedLog.ts";
 import type { ZabraError } from "../../core/zabraError.ts";
 import type { ServerConfig } from "../config/serverConfig.ts";
@@ -42,7 +43,7 @@ export async function loadData(
   report: (entry: Report) => void,
   begun: (loader: TreeLoader) => void = () => undefined,
 ): Promise<LoadedData> {
-  const tree = new DataTree(rules, randomInt(2 ** 32));
+  const tree = new DataTree({ ...rules, legacyCharsets }, randomInt(2 ** 32));
   const timeouts: SessionTimeouts = new Map();
   const length = readableBytesMax(limits.juteMaxBufferBytes + limits.juteMaxBufferExtraBytes);
   const loader = new TreeLoader(tree, timeouts, rules.digestEnabled, length, report);

@@ -6,6 +6,7 @@ import type { SnapshotSource } from "../../core/storage/storageInterfaces.ts";
 import type { PreparedState, ServerStorage } from "../../core/storage/storage.ts";
 import { errorText } from "../../core/thrown.ts";
 import { DataTree } from "../../core/tree/dataTree.ts";
+import { legacyCharsets } from "../../node/jvmCharsets.ts";
 import type { MemoryGuard } from "../limits/memoryGuard.ts";
 import { delay, steadyMs } from "../../node/realTime.ts";
 import type { ServerContext } from "../running/serverContext.ts";
@@ -181,7 +182,7 @@ export class RunningData implements LiveData {
       {
         context,
         storage,
-        emptyTree: () => new DataTree(context.config.tree, randomInt(2 ** 32)),
+        emptyTree: () => new DataTree({ ...context.config.tree, legacyCharsets }, randomInt(2 ** 32)),
         mayBelong: () => this.#openSeries(sid) !== null,
         before: (digest) => this.#before(digest, sid),
         restored: (digest, done) => {

@@ -6,14 +6,14 @@ import type { ConnectOptions } from "../../client/node/nodeClient.ts";
 import type { QuorumServer } from "../../core/quorum/quorumServer.ts";
 import type { ZooKeeperServer } from "../../core/server/zooKeeperServer.ts";
 import type { GuestProof } from "../../core/stats/feedForm.ts";
+import { setsRoot } from "../../core/writes/mispredictions.ts";
 import { readTxn, txnPaths, type DecodedTxn } from "../../core/writes/txnOp.ts";
 import type { Proposed } from "../../core/zab/roleOwner.ts";
 import { steadyMs } from "../../node/realTime.ts";
 import type { GuestServer } from "../../shell/quorum/guest.ts";
 import { recordBytesMax } from "../transfer/storedState.ts";
-import { AsciiPaths } from "./asciiPaths.ts";
 import { DigestProof } from "./digestProof.ts";
-import { explainsGap, setsRoot } from "./falseDigests.ts";
+import { explainsGap } from "./falseDigests.ts";
 import { isBefore, type FoundEnsemble } from "./findEnsemble.ts";
 import { ReadProof } from "./readProof.ts";
 import type { ReportLine } from "./reportLines.ts";
@@ -45,10 +45,6 @@ export class Comparison {
   #reads: ReadProof | null = null;
   #undigestedCount = 0;
   #sinceRootSet = Infinity;
-  /** Null until a digest does not fit. */
-  #ascii: AsciiPaths | null = null;
-  /** Whether a leader's digest has fitted with paths in ASCII. */
-  #isAscii = false;
   /** When the last digest fitted, or nothing was in doubt, and whether a long doubt was told. */
   #provenMs = steadyMs();
   #isDoubtTold = false;
@@ -83,28 +79,17 @@ export class Comparison {
     const txn = readTxn(this.#reader);
     if (core !== null) this.#count(core, txn, data.length);
     const { digest } = txn;
-    this.#ascii?.applied(txn.op);
     this.#sinceRootSet = setsRoot(txn.op) ? 0 : this.#sinceRootSet + 1;
     if (digest === null || !isExact) return;
-    const gap = tree.digestSum.is(digest) ? 0n : this.#gapTo(digest);
+    const gap = tree.digestGap(digest);
     const isRootSet = this.#sinceRootSet < inFlightMax;
     this.digests.applied(zxid, gap, () => explainsGap(tree, txn, gap, isRootSet), steadyMs());
     this.#askForRest();
   }
 
-  /** Returns the leader's digest less that of the tree, with paths in the charset that has fitted last. */
-  #gapTo(digest: bigint): bigint {
-    const { tree } = this.#server.data;
-    const gap = BigInt.asUintN(64, digest - tree.digest());
-    this.#ascii ??= new AsciiPaths(tree);
-    this.#isAscii ||= gap === this.#ascii.gap;
-    return this.#isAscii ? BigInt.asUintN(64, gap - this.#ascii.gap) : gap;
-  }
-
   /** The tree is about to be replaced by a snapshot. */
   replacing(): void {
     this.digests.begin(false);
-    this.#ascii = null;
   }
 
   /** Counts a write of the ensemble as one of this server's clients would be. */
@@ -161,11 +146,7 @@ export class Comparison {
   /** Returns the present role. The syncs of an earlier one get no answer. */
   #noteRole(): ZooKeeperServer | null {
     const { core } = this.#server.context.machines;
-    if (core !== this.#core) {
-      this.#dropSyncs();
-      // The next leader may cut the log.
-      this.#ascii = null;
-    }
+    if (core !== this.#core) this.#dropSyncs();
     this.#core = core;
     return core;
   }
@@ -210,7 +191,7 @@ export class Comparison {
     const own = this.#core?.digestLog.entries.find((entry) => entry.zxid === zxid);
     const isOther =
       own !== undefined &&
-      (this.#ascii?.gap ?? 0n) === 0n &&
+      !this.#server.data.tree.hasNonAsciiPaths() &&
       !idsByDigest.has(BigInt.asUintN(64, own.digest));
     if (isOther && groups.length === 0 && this.digests.hasMismatch) this.#host.differs(zxid);
   }

@@ -1,7 +1,8 @@
 import { OpCode } from "../../../protocol/opcodes.ts";
 import { noNode } from "../../core/tree/nodeRef.ts";
 import type { Tree } from "../../core/tree/tree.ts";
-import { txnPaths, type DecodedTxn, type TxnOp } from "../../core/writes/txnOp.ts";
+import { isAtRoot } from "../../core/writes/mispredictions.ts";
+import type { DecodedTxn, TxnOp } from "../../core/writes/txnOp.ts";
 import { containerOwner } from "../../core/znode/ephemeralOwner.ts";
 import { nodeDigest } from "../../core/znode/nodeDigest.ts";
 import { statBytes, StatOffset } from "../../core/znode/statLayout.ts";
@@ -31,9 +32,7 @@ const createTypes: ReadonlySet<number> = new Set([
 export function explainsGap(tree: Tree, { header, op }: DecodedTxn, gap: bigint, isRootSet = false): boolean {
   const ops: readonly TxnOp[] = op.type === OpCode.multi ? op.record : [op];
   if (ops.some(({ type }) => type === OpCode.error)) return true;
-  const isAtRoot =
-    op.type === OpCode.closeSession || txnPaths(op).some((path) => path.lastIndexOf("/") === 0);
-  if (isRootSet && isAtRoot) return true;
+  if (isRootSet && isAtRoot(op)) return true;
   if (
     ops.some(
       ({ record }) => record !== null && "parentCVersion" in record && record.parentCVersion === intMin,
@@ -54,18 +53,14 @@ export function explainsGap(tree: Tree, { header, op }: DecodedTxn, gap: bigint,
   return gaps.some((sum) => BigInt.asUintN(64, sum) === gap);
 }
 
-/** Whether a transaction names the root itself. */
-export function setsRoot(op: TxnOp): boolean {
-  return txnPaths(op).includes("/");
-}
-
 /** Returns by how much the digest of a znode would differ with each owner, and 0 for its own. */
 function gapsByOwner(tree: Tree, path: string, owners: readonly bigint[]): bigint[] {
   const ref = tree.find(path);
   if (ref === noNode) return [0n];
   const stat = new Uint8Array(statBytes);
   tree.copyStat(ref, stat);
-  const digest = (): bigint => BigInt(nodeDigest(path, tree.data(ref), stat, 0) >>> 0);
+  const mask = tree.charsetMask(ref);
+  const digest = (): bigint => BigInt((nodeDigest(path, tree.data(ref), stat, 0) ^ mask) >>> 0);
   const own = digest();
   const others = owners.map((owner) => {
     new DataView(stat.buffer).setBigInt64(StatOffset.ephemeralOwner, owner);

@@ -6,6 +6,7 @@ import { readSnapshotStream } from "../../core/storage/snapshotReader.ts";
 import type { StoredNode } from "../../core/storage/storedNode.ts";
 import type { Pieces } from "../../core/storage/unpackSnapshot.ts";
 import { DataTree } from "../../core/tree/dataTree.ts";
+import { legacyCharsets } from "../../node/jvmCharsets.ts";
 import type { Tree } from "../../core/tree/tree.ts";
 import { readInt64, StatOffset } from "../../core/znode/statLayout.ts";
 import { gzipInflater } from "../../shell/disk/gzip.ts";
@@ -33,7 +34,7 @@ export const recordBytesMax = 1 << 30;
 
 /** Returns the tree of a new server. */
 export function newTree(digestEnabled = true): Tree {
-  const rules = { digestEnabled, extendedTypesEnabled: true, emulate353TTLNodes: false };
+  const rules = { digestEnabled, extendedTypesEnabled: true, emulate353TTLNodes: false, legacyCharsets };
   return new DataTree(rules, randomInt(2 ** 32));
 }
 

@@ -2,7 +2,6 @@ import { expect } from "chai";
 import { OpCode } from "../../../protocol/opcodes.ts";
 import { applyTxn } from "../../../src/core/writes/applyTxn.ts";
 import type { DecodedTxn, TxnOp } from "../../../src/core/writes/txnOp.ts";
-import { AsciiPaths } from "../../../src/tools/observe/asciiPaths.ts";
 import { DigestProof } from "../../../src/tools/observe/digestProof.ts";
 import { explainsGap } from "../../../src/tools/observe/falseDigests.ts";
 import { askDigests, compareVoters } from "../../../src/tools/observe/voterDigests.ts";
@@ -129,31 +128,6 @@ describe("the false digests of Apache's leader", () => {
     ]).to.deep.equal([true, false, false]);
     const wrapped = { ...record("/a/b"), parentCVersion: -(2 ** 31) };
     expect(explains({ type: OpCode.createContainer, record: wrapped }, false)).to.equal(true);
-  });
-
-  it("are those of paths in ASCII, through all changes", () => {
-    const [own, leaders] = [newTree(), newTree()];
-    const steps = (name: (path: string) => string): TxnOp[] => [
-      plain(name("/é")),
-      plain(name("/é/漢")),
-      plain(name("/é/b")),
-      { type: OpCode.setData, record: { path: name("/é/b"), data: Uint8Array.of(7), version: 1 } },
-      { type: OpCode.delete, record: { path: name("/é/漢") } },
-      { type: OpCode.closeSession, record: { paths2Delete: [name("/é/b")] } },
-    ];
-    const theirs = steps((path) => path.replace("é", "?").replace("漢", "?"));
-    let ascii: AsciiPaths | null = null;
-    for (const [i, op] of steps((path) => path).entries()) {
-      const place = { ...header, zxid: header.zxid + BigInt(i) };
-      applyTxn(own, place, op, null);
-      applyTxn(leaders, place, theirs[i], null);
-      if (i === 0) continue;
-      ascii?.applied(op);
-      ascii ??= new AsciiPaths(own);
-      expect(ascii.gap)
-        .to.equal(BigInt.asUintN(64, leaders.digest() - own.digest()))
-        .and.not.equal(0n);
-    }
   });
 
   it("are not those of another byte", () => {

@@ -69,6 +69,8 @@ export class TreeLoader implements SnapshotSink, TxnSink {
    */
   #snapshotDoubt: Report | null = null;
   #loading = false;
+  /** If true, the snapshot's digest may be in another charset, and cannot stand in for the tree's. */
+  #hasNonAsciiPaths = false;
   #expectedNodes = 0;
   /** Called when the snapshot is loaded, or when there is none. The logs are replayed next. */
   onSnapshotLoaded: (() => void) | null = null;
@@ -113,6 +115,7 @@ export class TreeLoader implements SnapshotSink, TxnSink {
     this.fitsDigest = true;
     this.hasPossibleGap = false;
     this.#loading = true;
+    this.#hasNonAsciiPaths = false;
   }
 
   session(id: bigint, timeoutMs: number): void {
@@ -124,6 +127,7 @@ export class TreeLoader implements SnapshotSink, TxnSink {
   }
 
   node(node: StoredNode): void {
+    if (!node.isAscii) this.#hasNonAsciiPaths = true;
     if (!this.#tree.load(node, this.sumsLate))
       throw new SnapshotContentError(`node ${node.path} stands before its parent`);
   }
@@ -151,7 +155,7 @@ export class TreeLoader implements SnapshotSink, TxnSink {
     this.lastZxid = zxid;
     this.onSnapshotLoaded?.();
     const expected = this.#snapshotDigest;
-    if (this.#tree.owesDigests && expected?.zxid === zxid) {
+    if (this.#tree.owesDigests && expected?.zxid === zxid && !this.#hasNonAsciiPaths) {
       this.#snapshotDigest = null;
       return this.#tree.trustDigest(zxid, expected.digest);
     }
@@ -208,7 +212,7 @@ export class TreeLoader implements SnapshotSink, TxnSink {
   #compareSnapshot({ zxid, digest }: { readonly zxid: bigint; readonly digest: bigint }): void {
     this.#snapshotDigest = null;
     if (!this.#digestEnabled) return;
-    this.fitsDigest = digest === this.#tree.digest();
+    this.fitsDigest = this.#tree.matchesDigest(digest);
     if (!this.fitsDigest) this.#snapshotDoubt = this.#complaint(zxid, digest);
   }
 
@@ -221,7 +225,7 @@ export class TreeLoader implements SnapshotSink, TxnSink {
   #judge(zxid: bigint, expected: bigint, isOfError: boolean): void {
     if (!this.#digestEnabled) return;
     if (!this.#tree.digestSum.is(expected)) this.sumLate();
-    const fits = this.#tree.digestSum.is(expected);
+    const fits = this.#tree.matchesDigest(expected);
     if (fits || !isOfError) this.fitsDigest = fits;
     if (fits) {
       this.hasPossibleGap = false;

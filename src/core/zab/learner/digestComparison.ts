@@ -2,6 +2,7 @@ import { formatHex } from "../../../../protocol/longs.ts";
 import type { ZooKeeperServer } from "../../server/zooKeeperServer.ts";
 import type { DecodedTxn } from "../../writes/txnOp.ts";
 import { DigestDoubt } from "./digestDoubt.ts";
+import type { DigestRecovery } from "./digestRecovery.ts";
 import type { RoleOwner } from "../roleOwner.ts";
 
 /** Maximum number of digest mismatches that are logged. */
@@ -12,8 +13,10 @@ export class DigestComparison {
   readonly #owner: Pick<RoleOwner, "report">;
   readonly #nowMs: () => number;
   readonly #doubt = new DigestDoubt();
+  readonly #recovery: DigestRecovery;
 
-  constructor(owner: Pick<RoleOwner, "report">, nowMs: () => number) {
+  constructor(owner: Pick<RoleOwner, "report">, recovery: DigestRecovery, nowMs: () => number) {
+    this.#recovery = recovery;
     this.#owner = owner;
     this.#nowMs = nowMs;
   }
@@ -27,20 +30,31 @@ export class DigestComparison {
     this.#doubt.proposed(this.#nowMs());
   }
 
-  /** Checks the tree after a transaction. Returns false if it differs from the leader's. */
-  applied(server: ZooKeeperServer, { header, digest }: DecodedTxn): boolean {
+  /** Checks the tree after a transaction. Returns false if the tree must be replaced by a snapshot. */
+  applied(server: ZooKeeperServer, leader: bigint, { header, op, digest }: DecodedTxn): boolean {
+    const { tree } = server;
     const { prep, isGuest } = server.options;
     const isCompared = digest !== null && prep.digestEnabled && isGuest !== true;
-    const fits = isCompared ? server.tree.digestSum.is(digest) : null;
-    const verdict = this.#doubt.applied(fits, header.type, this.#nowMs());
-    if (verdict !== "fits") this.#tellMismatch(server, header.zxid);
+    const fits = isCompared ? tree.matchesDigest(digest) : null;
+    const verdict = this.#doubt.applied(fits, op, this.#nowMs());
+    if (fits === true) this.#recovery.onMatch(tree);
+    if (verdict === "fits" || digest === null) return true;
+    server.metrics.counters.digestMismatchesCount.add(1);
+    if (this.#recovery.isIgnored(leader, tree)) return true;
+    if (verdict === "differs" && !this.#recovery.shouldRetry(leader, tree, tree.digestGap(digest))) {
+      this.#owner.report(
+        "warn",
+        `a new snapshot did not resolve the digest mismatch at ${formatHex(header.zxid)}: this server keeps ` +
+          "following, but cannot verify its tree until a digest matches. Check the leader's JVM charset, log and memory, then restart this server",
+      );
+      return true;
+    }
+    this.#tellMismatch(server, header.zxid);
     return verdict !== "differs";
   }
 
   #tellMismatch(server: ZooKeeperServer, zxid: bigint): void {
-    const { digestMismatchesCount } = server.metrics.counters;
-    digestMismatchesCount.add(1);
-    if (digestMismatchesCount.value > mismatchesTold) return;
+    if (server.metrics.counters.digestMismatchesCount.value > mismatchesTold) return;
     this.#owner.report(
       "error",
       `tree digest differs from the leader's at ${formatHex(zxid)}: this server may not hold what the others hold`,

@@ -1,4 +1,6 @@
 import { OpCode } from "../../../../protocol/opcodes.ts";
+import { isAtRoot, setsRoot } from "../../writes/mispredictions.ts";
+import type { TxnOp } from "../../writes/txnOp.ts";
 
 /** If nothing was in flight for this time, in ms, the leader has applied everything that it has prepared. */
 const calmMs = 100;
@@ -42,6 +44,8 @@ export class DigestDoubt {
   #restsSinceMs = Number.POSITIVE_INFINITY;
   /** Whether the oldest transaction in flight came after a pause. */
   #isCalm = false;
+  /** Whether a transaction since the last pause has changed the root. */
+  #isRootSet = false;
 
   /** The tree is a snapshot of the leader, so the next mismatch is not the fault of this server. */
   trustTree(): void {
@@ -58,13 +62,14 @@ export class DigestDoubt {
    * Judges the digest of an applied transaction. Transactions are applied in the order of the proposals.
    * @param fits Null if there was nothing to compare.
    */
-  applied(fits: boolean | null, type: number, nowMs: number): Verdict {
+  applied(fits: boolean | null, op: TxnOp, nowMs: number): Verdict {
     const isCalm = this.#isCalm;
     this.#isCalm = false;
     if (--this.#underWay === 0) this.#restsSinceMs = nowMs;
+    this.#isRootSet = (this.#isRootSet && !isCalm) || setsRoot(op);
     if (fits === null) return "fits";
     if (fits) this.#isOpen = false;
-    else if (foretoldWrongly.has(type)) this.#isOpen = true;
+    else if (foretoldWrongly.has(op.type) || (this.#isRootSet && isAtRoot(op))) this.#isOpen = true;
     else if (!this.#isOpen || isCalm) return "differs";
     return fits ? "fits" : "doubt";
   }

@@ -125,7 +125,7 @@ export class Learner implements LeaderLink, SyncingLearner, BroadcastEffects {
     this.#reader.lengthMax = readableBytesMax(juteLengthMax);
     this.#nowMs = nowMs;
     this.#heardMs = nowMs();
-    this.#digests = new DigestComparison(owner, nowMs);
+    this.#digests = new DigestComparison(owner, history.digestRecovery, nowMs);
     this.#sync = new LearnerSync(state, history, this);
   }
 
@@ -315,7 +315,7 @@ export class Learner implements LeaderLink, SyncingLearner, BroadcastEffects {
     this.#history.committed(proposed);
     this.observers?.committed(proposed, designatedLeader);
     if (this.observers !== null) server.account.counts.observedCommits++;
-    if (this.#digests.applied(server, txn)) return;
+    if (this.#digests.applied(server, this.master.sid, txn)) return;
     this.#history.needsSnapshot = true;
     const { zxid } = txn.header;
     this.fail(`its tree is not the leader's at ${formatHex(zxid)}: it takes a new snapshot`, true);

@@ -2,6 +2,7 @@ import { expect } from "chai";
 import { zxidOf } from "../../../../../protocol/longs.ts";
 import { OpCode } from "../../../../../protocol/opcodes.ts";
 import { PacketType } from "../../../../../protocol/records/quorum.ts";
+import { DigestRecovery } from "../../../../../src/core/zab/learner/digestRecovery.ts";
 import { Learner, type LearnerTimes } from "../../../../../src/core/zab/learner/learner.ts";
 import type { LearnerHistory, Proposed } from "../../../../../src/core/zab/roleOwner.ts";
 import { CoreHarness } from "../../../../support/coreHarness.ts";
@@ -31,6 +32,7 @@ function subject(
     append,
     committed: unasked,
     needsSnapshot: false,
+    digestRecovery: new DigestRecovery(),
   };
   const learner = new Learner(
     usual,

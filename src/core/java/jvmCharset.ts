@@ -1,0 +1,33 @@
+/** A default charset of a JVM. ZooKeeper uses it for the paths in tree digests and for digest credentials. */
+export interface JvmCharset {
+  /** Java's canonical name. */
+  readonly name: string;
+  /** Returns the bytes of a non-ASCII UTF-16 unit as a big-endian number, or undefined if it has none. */
+  encodeUnit(unit: number): number | undefined;
+  /** Decodes like `new String(bytes)`. */
+  decode(bytes: Uint8Array): string;
+}
+
+/** The default charset of Java 17 and older when the process has no locale. */
+export const usAscii: JvmCharset = {
+  name: "US-ASCII",
+  encodeUnit: () => undefined,
+  decode: (bytes) => Array.from(bytes, (byte) => String.fromCharCode(byte < 0x80 ? byte : 0xfffd)).join(""),
+};
+
+/** The most bytes that a charset needs for one UTF-16 unit. */
+export const bytesPerUnitMax = 4;
+
+/** Encodes like `String.getBytes()`, with `?` for an unmappable character. Returns the number of bytes. */
+export function encodeInto(charset: JvmCharset, text: string, target: Uint8Array): number {
+  let length = 0;
+  for (let i = 0; i < text.length; i++) {
+    const unit = text.charCodeAt(i);
+    const code = unit < 0x80 ? unit : (charset.encodeUnit(unit) ?? 0x3f);
+    if (code > 0xffffff) target[length++] = code >>> 24;
+    if (code > 0xffff) target[length++] = code >>> 16;
+    if (code > 0xff) target[length++] = code >>> 8;
+    target[length++] = code;
+  }
+  return length;
+}
