@@ -1,5 +1,5 @@
 import type { ComponentType, JSX } from "preact";
-import { access, logInAsAdmin } from "./pageFeed.ts";
+import { access, logInAsAdmin, server } from "./pageFeed.ts";
 
 /** Returns a view that asks for the AdminServer's login first, if the server wants one. */
 export function forAdmins(Body: ComponentType): ComponentType {
@@ -18,8 +18,9 @@ function AdminLogin(): JSX.Element {
     <form class="gate" onSubmit={submit}>
       <h2>For administrators</h2>
       <p>
-        This server can be reached from other machines, so it shows this only after a login to its
-        AdminServer.
+        {server.value?.guest === undefined
+          ? "This server can be reached from other machines, so it shows this only after a login to its AdminServer."
+          : "The observer shows this only to its super user. The name and password are in the file “login” in its data directory."}
       </p>
       <label>
         Name

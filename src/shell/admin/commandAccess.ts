@@ -48,7 +48,9 @@ export class Gate {
   /** Checks a request for a command. It may have to wait if its client has guessed passwords. */
   async admit(command: Command, exchange: HttpExchange): Promise<Admission> {
     const caller = callerOf(exchange.request, this.#source.config.auth.useXForwardedFor);
-    const needsLogin = "needsLogin" in command && command.needsLogin === true;
+    const needsLogin =
+      ("needsLogin" in command && command.needsLogin === true) ||
+      this.#source.guest?.isPublicCommand(command.names[0]) === false;
     const usesLogin = "usesLogin" in command && command.usesLogin === true;
     const changes = command.changes === true;
     const pageRefusal = needsLogin || usesLogin || changes ? this.#pageRefusal(exchange) : null;
@@ -107,11 +109,13 @@ export class Gate {
     { address, isLocal, isOverLoopback }: Caller,
     pageRefusal: Refusal | null,
   ): Login | Refusal {
-    const { config, machines } = this.#source;
+    const { config, machines, guest } = this.#source;
     // The server may have lost its role while the request has waited.
     if (machines.core === null) return { status: 503, error: notServing };
     const login = checkLogin(credentials, address, identities, machines.core);
-    if ("status" in login || login.grantedTo === "user") return login;
+    if (!("status" in login) && login.grantedTo === "user") return login;
+    if (guest !== undefined) return { status: credentials ? 403 : 401, error: guest.loginError };
+    if ("status" in login) return login;
     // A proxy on this machine may ask for the addresses that the ACL names, as in Apache.
     const isVouchedFor = login.grantedTo === "address" && isOverLoopback;
     const isOpen = isLocal || isVouchedFor || this.#openToAnyone;

@@ -49,7 +49,7 @@ export class FeedHub {
       book: this.#book,
       recorder: this.#recorder,
       past: this.#past,
-      isFree: this.#isFree(asking),
+      isFree: this.#source.guest === undefined && this.#isFree(asking),
       judge: (login) => this.#judge(login, asking),
       joined: () => {
         this.#begin();

@@ -18,8 +18,6 @@ export interface ScrapeSource {
   certificateEnds(): CertificateEnds;
   /** How often the member has repaired its data. Null or absent unless the server is one. */
   repairCount?(): number | null;
-  /** See `GuestProof.compared`. Null or absent unless the server is a guest. */
-  comparedCount?(): number | null;
   /** Null with metricsProvider.exportJvmInfo=false. The names `jvm_*` and `process_*` are then left out. */
   readonly gc: GcTimes | null;
 }
@@ -41,14 +39,6 @@ export function* scrape(source: ScrapeSource): Generator<string> {
       "gauge",
       repairs,
       "How often this member has repaired its damaged data",
-    );
-  const compared = source.comparedCount?.() ?? null;
-  if (compared !== null)
-    yield singleText(
-      "zabra_compared_total",
-      "counter",
-      compared,
-      "Comparisons with the ensemble that have fitted",
     );
   if (metrics !== null) yield* latenciesText(metrics);
   if (source.gc !== null) yield* processText(source.gc);

@@ -67,11 +67,11 @@ export function addMetricsRoute(routes: HttpRoutes, source: OperationsSource, gc
     health: () => readiness(source.health()),
     certificateEnds: () => source.health().certificateEnds(),
     repairCount: () => machines.peer?.repairCount ?? null,
-    comparedCount: () => source.guest?.proof.compared ?? null,
     gc,
   };
+  const collect = (): Iterable<string> => source.guest?.exportMetrics(scrape(shown)) ?? scrape(shown);
   for (const method of ["GET", "POST"] as const)
-    routes.on(method, "/metrics", (exchange) => answer(exchange, shown));
+    routes.on(method, "/metrics", (exchange) => answer(exchange, collect));
 }
 
 async function openPort(
@@ -99,10 +99,10 @@ async function openPort(
   return http;
 }
 
-function answer({ request, response, query }: HttpExchange, source: ScrapeSource): void {
+function answer({ request, response, query }: HttpExchange, collect: () => Iterable<string>): void {
   response.setHeader("Content-Type", expositionType);
   if (request.method === "HEAD") return void response.end();
   const names = new Set(query.getAll("name[]"));
-  const text = names.size === 0 ? scrape(source) : onlyNames(scrape(source), names);
+  const text = names.size === 0 ? collect() : onlyNames(collect(), names);
   sendPieces(response, inPieces(text), () => response.end());
 }

@@ -1,8 +1,10 @@
 import type { Socket } from "node:net";
 import type { Notification } from "../../../protocol/records/election.ts";
+import type { AuthSettings } from "../../core/auth/authSettings.ts";
 import type { GuestWitness, PeerData } from "../../core/peer/peerData.ts";
 import type { MasterLink } from "../../core/peer/peerPorts.ts";
 import type { QuorumPeer } from "../../core/peer/quorumPeer.ts";
+import type { ServerOptions } from "../../core/server/serverOptions.ts";
 import type { GuestProof } from "../../core/stats/feedForm.ts";
 import type { ServerContext } from "../running/serverContext.ts";
 import type { PacketStream } from "./packetSocket.ts";
@@ -21,6 +23,14 @@ export interface GuestServer {
  */
 export interface Guest extends GuestWitness {
   readonly proof: GuestProof;
+  /** The error for an AdminServer request without the super user's credentials. */
+  readonly loginError: string;
+  /** Whether an AdminServer command runs without credentials. */
+  isPublicCommand(name: string): boolean;
+  /** Returns the access checks for clients, which are stricter than a member's. */
+  createAuth(settings: AuthSettings): Pick<ServerOptions, "access" | "enforcement">;
+  /** Turns the server's metrics into those of `/metrics`. */
+  exportMetrics(texts: Iterable<string>): Iterable<string>;
   /** Called before the first connection to the ensemble. An error that it throws ends the start. */
   opened(server: GuestServer): void;
   /** Returns what the learner gets in place of its link to the leader. */

@@ -12,6 +12,7 @@ import { RequiredLogin } from "../../core/auth/requiredLogin.ts";
 import { SaslNegotiation, type SaslOptions } from "../../core/auth/sasl/saslNegotiation.ts";
 import { nodeHashFunctions } from "../../node/nodeHashFunctions.ts";
 import { saslPasswords } from "../config/jaasFile.ts";
+import type { Guest } from "../quorum/guest.ts";
 
 /** Most bytes, beyond one reply, that may wait for a client that does not read. */
 const outboundBytesMax = 64 * 1024 * 1024;
@@ -90,11 +91,11 @@ export function coreOptions(
 export function authSetup(
   config: ServerConfig,
   beginKerberos: SaslOptions["beginKerberos"] = null,
+  guest?: Guest,
 ): Pick<ServerOptions, "access" | "enforcement" | "sasl"> {
   const passwords = saslPasswords(config.sasl);
   const settings = authSettings(config, passwords !== null);
-  const access = new AccessControl(settings, nodeHashFunctions);
-  const enforcement = new RequiredLogin(settings, (scheme) => access.hasScheme(scheme));
+  const { access, enforcement } = guest?.createAuth(settings) ?? createAuth(settings);
   const sasl = new SaslNegotiation({
     passwords,
     beginKerberos,
@@ -105,6 +106,11 @@ export function authSetup(
     nextNonce: () => randomBytes(30).toString("base64"),
   });
   return { access, enforcement, sasl };
+}
+
+function createAuth(settings: AuthSettings): Pick<ServerOptions, "access" | "enforcement"> {
+  const access = new AccessControl(settings, nodeHashFunctions);
+  return { access, enforcement: new RequiredLogin(settings, (scheme) => access.hasScheme(scheme)) };
 }
 
 const packageName = "org.apache.zookeeper.server.auth.";

@@ -223,7 +223,7 @@ export class Server {
       await this.#clients.listen();
       this.#operations.starting();
       const options = coreOptions(this.#config, {
-        ...authSetup(this.#config, this.#clients.kerberos?.begin),
+        ...authSetup(this.#config, this.#clients.kerberos?.begin, this.#guest),
         auditLog: this.#audit,
         isGuest: this.#guest !== undefined,
         taps: this.#toldToConsole.taps,

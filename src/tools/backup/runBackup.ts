@@ -8,6 +8,7 @@ import { delay, steadyMs, wallMs } from "../../node/realTime.ts";
 import { connectionHelp } from "../connection/connectionForm.ts";
 import { isAdminAddress } from "../transfer/adminSnapshot.ts";
 import { backupTime, clockFault } from "../transfer/backupNames.ts";
+import { findObserverDirectory, findStaleReason } from "../transfer/observerDirectory.ts";
 import { countText, withProgress } from "../transfer/progressLine.ts";
 import { readToolWords, stopSignal } from "../transfer/toolWords.ts";
 import { removeOld, type Retention } from "./removeOld.ts";
@@ -27,7 +28,8 @@ path. Nothing is left of a backup that fails.
   --every <time>          take one after the other, as in 30m, 1h or 1d, until a signal comes
   --quiet                 print nothing if all is well, as for cron
 
-Others can read a backup if <folder> lets them: chmod 750 <folder>, for one. A new <folder> is for this user alone.
+A backup contains every znode. To share it with a group, run chmod 750 <folder>. A <folder> that is new or open
+to all users gets backups that other users cannot read.
 
 For the AdminServer:
 ${connectionHelp}
@@ -89,12 +91,14 @@ function say(line: string): void {
 
 async function backUp({ backup, retention, isQuiet }: Task, signal: AbortSignal): Promise<void> {
   const note = isQuiet ? (): void => undefined : say;
-  const taken = await withProgress("taking a backup", () => takeBackup(backup, signal, say), isQuiet).catch(
-    (error: unknown) => {
-      if (!signal.aborted) throw error;
-      throw new ZabraError("stopped, and nothing of the backup is left", "", { code: "FAILED" });
-    },
-  );
+  const take = async (): Promise<Backup> => {
+    await checkObserver(backup.from, retention, signal);
+    return takeBackup(backup, signal, say);
+  };
+  const taken = await withProgress("taking a backup", take, isQuiet).catch((error: unknown) => {
+    if (!signal.aborted) throw error;
+    throw new ZabraError("stopped, and nothing of the backup is left", "", { code: "FAILED" });
+  });
   const { folder, bytes, nodeCount, zxid, isExact } = taken;
   if (!isQuiet) process.stdout.write(`${folder}\n`);
   note(`${countText(nodeCount)} znodes up to ${formatHex(zxid)}, ${megabytes(bytes)}, read again`);
@@ -110,6 +114,20 @@ async function backUp({ backup, retention, isQuiet }: Task, signal: AbortSignal)
         "has them all",
     );
   await cleanUp(taken, { backup, retention, isQuiet }, note);
+}
+
+/** Warns about the directory of an observer that is not current. Stale copies must not displace good backups. */
+async function checkObserver(from: string, { count, days }: Retention, signal: AbortSignal): Promise<void> {
+  const directory = isAdminAddress(from) ? null : findObserverDirectory(from);
+  const reason = directory === null ? null : await findStaleReason(directory, signal);
+  if (reason === null) return;
+  const problem = `the observer of ${from} ${reason}, so its data may be stale`;
+  if (count === undefined && days === undefined) return say(`zabra backup: ${problem}; check zabra observe`);
+  throw new ZabraError(
+    `${problem}, and no backup was taken or deleted`,
+    "start zabra observe, or omit --keep and --keep-days to copy the data as it is",
+    { code: "FAILED" },
+  );
 }
 
 /** Removes old backups, and says what has gone and what stays. */

@@ -17,6 +17,7 @@ import { backupName, listBackups, numberOf, type NamedBackup } from "../transfer
 import { recordOf, recordPath, recordText, type BackupRecord } from "../transfer/backupRecord.ts";
 import { dataFolderIn, hasLogs, loadFile, refuseLogs } from "../transfer/findState.ts";
 import { loadFolder } from "../transfer/loadFolder.ts";
+import { findObserverDirectory } from "../transfer/observerDirectory.ts";
 import { sayProgress } from "../transfer/progressLine.ts";
 import type { StoredState } from "../transfer/storedState.ts";
 import { copyFolder } from "./copyFolder.ts";
@@ -75,7 +76,7 @@ export async function takeBackup(
 ): Promise<Backup> {
   const { parent, from, logs } = backup;
   if (isAdminAddress(from)) refuseLogs(from, logs);
-  await openFolder(parent);
+  await openFolder(parent, !isAdminAddress(from) && findObserverDirectory(from) !== null);
   const own = await beginFolder(parent);
   const folder = own.path;
   try {
@@ -118,12 +119,15 @@ async function oldestIn(parent: string): Promise<string> {
 
 /**
  * Makes the folder for the backups, if it is not there. A backup has all data without their ACLs, so nobody
- * else may read it, unless that folder is open to others.
+ * else may read it, except the group if that folder grants it access.
+ *
+ * @param isPrivate Whether the source is closed to the group. The usual mode 755 then grants nothing either.
  */
-async function openFolder(parent: string): Promise<void> {
+async function openFolder(parent: string, isPrivate: boolean): Promise<void> {
   await mkdir(parent, { recursive: true, mode: 0o700 });
   const { mode } = await stat(parent);
-  process.umask(process.umask() | (~mode & 0o077));
+  const groupMask = isPrivate && (mode & 0o007) !== 0 ? 0o070 : ~mode & 0o070;
+  process.umask(process.umask() | groupMask | 0o007);
 }
 
 /** Renames a folder to the name of a backup of this second, or of the next one that is free. */
@@ -161,7 +165,8 @@ async function fromFolder(
     throw new ZabraError(`${place} has no data of a server`, "name its dataDir, or http://127.0.0.1:8080");
   };
   const snapshots = await found(from);
-  if (logs === undefined && !(await hasLogs(snapshots)))
+  // An observer has no separate dataLogDir, and no log before the first write.
+  if (logs === undefined && findObserverDirectory(from) === null && !(await hasLogs(snapshots)))
     throw new ZabraError(
       `${from} has no logs, so the last transactions would be missing: name the dataLogDir of zoo.cfg ` +
         "with --logs",

@@ -1,13 +1,15 @@
-import { createHash, randomBytes } from "node:crypto";
-import { existsSync, readFileSync, writeFileSync } from "node:fs";
+import { randomBytes } from "node:crypto";
+import { chmodSync, existsSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { Notice } from "../../core/zabraError.ts";
+import { nodeHashFunctions } from "../../node/nodeHashFunctions.ts";
 import { refusalOf } from "../../shell/cli/startEnsemble.ts";
 import type { ConfigEntry } from "../../shell/config/applyKeys.ts";
 import { isLoopback } from "../../shell/config/listenAddress.ts";
 import { loadConfig } from "../../shell/config/loadConfig.ts";
 import type { ServerConfig } from "../../shell/config/serverConfig.ts";
 import { readPropertiesFile } from "../../shell/config/zooCfg.ts";
+import type { AccessPolicy } from "./accessPolicy.ts";
 import { impossible } from "./findEnsemble.ts";
 import type { MemberList } from "./memberList.ts";
 import type { ObserveOptions } from "./observeOptions.ts";
@@ -15,7 +17,7 @@ import type { ObserveOptions } from "./observeOptions.ts";
 export interface GuestConfig {
   readonly config: ServerConfig;
   readonly notices: readonly Notice[];
-  /** The file with the console's login, if one was made. */
+  /** The file with the super user's credentials. Null if the configuration has its own superDigest. */
   readonly loginFile: string | null;
 }
 
@@ -23,7 +25,8 @@ export interface GuestConfig {
 const ownKeys =
   /^(data(Log)?Dir|(secureC|c)lientPort|server[.\d]|group|weight|dynamicConfigFile|peerType|oraclePath|reconfigEnabled|standaloneEnabled|localSessions|readonlymode|digest\.enabled|metricsProvider\.|log\.|audit\.|admin\.(server|enableServer)|zabra\.console)/;
 
-const superKey = "DigestAuthenticationProvider.superDigest";
+/** Four-letter commands have no authentication. These reveal neither paths nor session IDs. */
+const publicWords = "srvr,ruok,isro";
 const portsTried = 100;
 
 /** Reads `--config`. Throws a `ZabraError`. */
@@ -36,14 +39,15 @@ export async function guestConfig(
   options: ObserveOptions,
   written: readonly ConfigEntry[],
   { config: members }: MemberList,
+  policy: AccessPolicy,
 ): Promise<GuestConfig> {
   const { dataDir, host, defines } = options;
   const isOwn = ({ key }: ConfigEntry): boolean => ownKeys.test(key.replace(/^zookeeper\./, ""));
   const servers = [...members.servers.values()];
-  const port = await portOf("--port", options.port, 2181, host, null);
+  // The client port has no TLS, so it would send in plaintext what the ensemble encrypts.
+  const clientHost = policy.usesTls && !isLoopback(host) ? "127.0.0.1" : host;
+  const port = await portOf("--port", options.port, 2181, clientHost, null);
   const adminPort = await portOf("--admin-port", options.adminPort, 8080, host, port);
-  const hasSuper = [...written.map(({ key }) => key), ...defines].some((text) => text.includes(superKey));
-  const loginFile = isLoopback(host) || hasSuper ? null : join(dataDir, "login");
   const defaults = {
     // A leader is silent while it looks for what an observer lacks.
     initLimit: 30,
@@ -51,7 +55,7 @@ export async function guestConfig(
     // The sessions of a server 255 look like TTL nodes, so its ensemble has none.
     extendedTypesEnabled: !servers.some(({ sid }) => BigInt.asUintN(8, sid) === 255n),
     "multiAddress.enabled": servers.some(({ addresses }) => addresses.length > 1),
-    ...(loginFile === null ? {} : { [superKey]: superDigestIn(loginFile) }),
+    "4lw.commands.whitelist": policy.showsNames ? `${publicWords},mntr` : publicWords,
   };
   const fixed = {
     ...Object.fromEntries(members.fileText.split("\n").map((line) => line.split("="))),
@@ -62,16 +66,17 @@ export async function guestConfig(
     localSessionsUpgradingEnabled: false,
     "readonlymode.enabled": false,
     "digest.enabled": true,
-    "zabra.console": true,
+    "zabra.console": "read",
     "admin.enableServer": true,
     "admin.serverAddress": host,
     "admin.serverPort": adminPort,
   };
   const { config, notices } = loadConfig({
     entries: [...entriesOf(defaults), ...written.filter((entry) => !isOwn(entry)), ...entriesOf(fixed)],
-    overrides: { port: String(port), host, dataDir },
+    overrides: { port: String(port), host: clientHost, dataDir },
     defines,
   });
+  const loginFile = (config.auth.superDigest ?? null) === null ? join(dataDir, "login") : null;
   const idle = written.filter(isOwn).map(({ key }) => key);
   const ignored = `${options.configFile}: ${idle.join(", ")}: no effect, because an observer has its own`;
   return {
@@ -79,6 +84,14 @@ export async function guestConfig(
     config: {
       ...config,
       disk: { ...config.disk, dataLogDir: config.disk.dataDir },
+      auth:
+        loginFile === null
+          ? config.auth
+          : { ...config.auth, superDigest: readSuperDigest(loginFile, config.auth.digestAlg) },
+      // A member's whitelist was chosen for clients that can reach that member.
+      fourLetterWords: policy.isMoreExposed
+        ? { ...config.fourLetterWords, whitelist: publicWords }
+        : config.fourLetterWords,
       metrics: { ports: [], exportJvmInfo: false },
     },
     notices: [
@@ -115,9 +128,12 @@ async function portOf(
   }
 }
 
-/** Returns the superDigest for the login in a file, which is made if it is missing. */
-function superDigestIn(file: string): string {
+/** Returns the superDigest for the credentials in a file, which is created if it is missing. */
+function readSuperDigest(file: string, algorithm: string): string {
   if (!existsSync(file)) writeFileSync(file, `super:${randomBytes(18).toString("hex")}\n`, { mode: 0o600 });
+  chmodSync(file, 0o600);
   const login = readFileSync(file, "utf8").trim();
-  return `${login.split(":")[0]}:${createHash("sha1").update(login).digest("base64")}`;
+  if (!/^[^:\s]+:\S+$/.test(login))
+    throw impossible(`${file} does not contain name:password`, "delete it to get a new password");
+  return `${login.split(":")[0]}:${Buffer.from(nodeHashFunctions.digest(algorithm, Buffer.from(login))).toString("base64")}`;
 }

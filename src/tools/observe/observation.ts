@@ -3,6 +3,7 @@ import { formatHex } from "../../../protocol/longs.ts";
 import { PeerState, type Notification } from "../../../protocol/records/election.ts";
 import type { ConnectOptions } from "../../client/node/nodeClient.ts";
 import { assert } from "../../core/assert.ts";
+import type { AuthSettings } from "../../core/auth/authSettings.ts";
 import type { MasterLink } from "../../core/peer/peerPorts.ts";
 import { QuorumConfig } from "../../core/quorum/quorumConfig.ts";
 import type { GuestProof } from "../../core/stats/feedForm.ts";
@@ -11,12 +12,15 @@ import { ZabraError } from "../../core/zabraError.ts";
 import type { Guest, GuestServer } from "../../shell/quorum/guest.ts";
 import type { PacketStream } from "../../shell/quorum/packetSocket.ts";
 import { hostAndPort } from "../../shell/running/serverAddress.ts";
+import type { AccessPolicy } from "./accessPolicy.ts";
 import { Comparison } from "./comparison.ts";
 import { askEach, impossible, type FoundEnsemble } from "./findEnsemble.ts";
 import { GentleLink } from "./gentleLink.ts";
 import type { MemberList } from "./memberList.ts";
 import type { ObservedFolder } from "./observedFolder.ts";
 import type { ObserveOptions } from "./observeOptions.ts";
+import { ObserverAccessControl, ObserverRequiredLogin } from "./observerAuth.ts";
+import { formatMetrics, omitZnodeNames } from "./observerMetrics.ts";
 import type { ReportLine } from "./reportLines.ts";
 
 /** Why an observation ends. */
@@ -31,6 +35,7 @@ export interface ObservationParts {
   readonly found: FoundEnsemble;
   readonly members: MemberList;
   readonly folder: ObservedFolder;
+  readonly policy: AccessPolicy;
   tell(line: ReportLine): void;
   /** The first call counts. */
   end(ending: Ending): void;
@@ -49,6 +54,9 @@ export class Observation implements Guest {
   unknownLeader: bigint | null = null;
   /** Where the tree was when it was found to have changed on disk. Null if it has not. */
   changedAt: bigint | null = null;
+  readonly loginError =
+    "zabra observe serves this only to its super user: add the header 'Authorization: digest super:<password>', " +
+    "with the password from the file 'login' in its data directory, or that of your own superDigest";
   readonly #parts: ObservationParts;
   #opened: { readonly server: GuestServer; readonly comparison: Comparison } | null = null;
   #link: GentleLink | null = null;
@@ -75,6 +83,20 @@ export class Observation implements Guest {
 
   get proof(): GuestProof {
     return this.#opened?.comparison.proof ?? { by: "digests", compared: 0, voterGroups: [] };
+  }
+
+  isPublicCommand(name: string): boolean {
+    return this.#parts.policy.isPublicCommand(name);
+  }
+
+  createAuth(settings: AuthSettings): ReturnType<Guest["createAuth"]> {
+    const access = new ObserverAccessControl(settings, this.#parts.policy);
+    return { access, enforcement: new ObserverRequiredLogin(settings, access) };
+  }
+
+  *exportMetrics(texts: Iterable<string>): Generator<string> {
+    for (const text of texts) yield this.#parts.policy.showsNames ? text : omitZnodeNames(text);
+    yield formatMetrics(this.proof);
   }
 
   opened(server: GuestServer): void {

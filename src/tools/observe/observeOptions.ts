@@ -15,7 +15,8 @@ Run it on a server, not on a laptop: a machine that sleeps in the middle of a sn
   --data-dir <folder>     where its copy of all znodes is kept; zabra-observe by default
   --port <n>              port for clients that read; 2181 or the next free one
   --admin-port <n>        port of console, commands and /metrics; 8080 or the next free one
-  --host <address>        0.0.0.0 opens both ports to other machines; the console then asks for a login
+  --host <address>        0.0.0.0 lets other machines scrape /metrics; reading znodes then needs the credentials
+                          in <data-dir>/login
   --for <time>            stop after so long, such as 90s, 30m, 8h or 7d
   --max-snapshot <size>   give up on a larger tree; 1g by default
   --server <id=host:port:port>  a member, as in 1=zk1:2888:3888; once for each, if the servers list none

@@ -1,7 +1,17 @@
-import { chmodSync, existsSync, mkdirSync, readdirSync, readFileSync, rmdirSync, rmSync } from "node:fs";
+import {
+  chmodSync,
+  existsSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  rmdirSync,
+  rmSync,
+  writeFileSync,
+} from "node:fs";
 import { dirname, join } from "node:path";
 import { counterOf, formatHex } from "../../../protocol/longs.ts";
 import type { PeerData } from "../../core/peer/peerData.ts";
+import type { QuorumServer } from "../../core/quorum/quorumServer.ts";
 import { errorText } from "../../core/thrown.ts";
 import { noNode } from "../../core/tree/nodeRef.ts";
 import { readInt64, statBytes, StatOffset } from "../../core/znode/statLayout.ts";
@@ -9,10 +19,13 @@ import { replaceFile } from "../../shell/config/dynamicFiles.ts";
 import { userOfFolder } from "../../shell/disk/folderLock.ts";
 import { ownerText } from "../../shell/disk/folderOwner.ts";
 import { recordPath } from "../transfer/backupRecord.ts";
+import { heartbeatName, notesName, readMyid } from "../transfer/observerDirectory.ts";
 import { impossible, type FoundEnsemble } from "./findEnsemble.ts";
 
 /** What observe.json keeps from one start to the next. Zxids and digests are written `0x…`. */
 export interface FolderNotes {
+  /** What the observer last wrote to myid. Missing in directories of earlier releases. */
+  readonly id?: string;
   /** Election addresses of the members, as `host:port`. */
   readonly members?: readonly string[];
   /** Whether the first snapshot was asked for, and when the last one after it was, in ms since 1970. */
@@ -25,7 +38,6 @@ export interface FolderNotes {
   readonly different?: string;
 }
 
-const notesName = "observe.json";
 const another = "name another folder with --data-dir";
 
 /** The data folder of a guest. It is an ordinary dataDir, with observe.json beside `version-2`. */
@@ -53,7 +65,10 @@ export class ObservedFolder {
     if (user !== null)
       throw impossible(`the folder ${path} is in use${ownerText(user)}`, `stop that one, or ${another}`);
     const names = readdirSync(path).filter((name) => name !== "lost+found");
-    if (names.includes(notesName)) return this.#read();
+    if (names.includes(notesName)) {
+      this.#read();
+      return this.#checkMyid(this.#notes.id ?? null);
+    }
     if (names.includes("myid")) throw impossible(`the folder ${path} belongs to a server`, another);
     // A running server may use any other version-2, as its dataLogDir or without a myid.
     this.#isForeign = existsSync(recordPath(path)) || existsSync(join(path, "version-2", "currentEpoch"));
@@ -72,9 +87,26 @@ export class ObservedFolder {
     }
   }
 
-  /** Makes the folder that of a guest with this id. Throws a `ZabraError` if it has seen other members. */
-  claim(sid: bigint, members: readonly string[]): void {
+  /** Throws a `ZabraError` if myid shows that a member has taken over the directory. */
+  #checkMyid(ownId: string | null, servers: readonly QuorumServer[] = []): void {
+    const myid = readMyid(this.path);
+    if (myid === null) return;
+    const isListed = servers.some(({ sid }) => String(sid) === myid);
+    if (!isListed && (ownId === null || ownId === myid)) return;
+    const shown = JSON.stringify(myid.slice(0, 20));
+    throw impossible(
+      `the folder ${this.path} belongs to a server: its myid is ${shown}, ${isListed ? "a member of the ensemble" : `not the observer's ID ${ownId}`}`,
+      `disable zabra observe on this machine, or ${another}. If no member uses the directory, delete its myid`,
+    );
+  }
+
+  /**
+   * Makes the directory that of an observer with this ID. Throws a `ZabraError` if it has the data of another
+   * ensemble, or belongs to one of `servers`.
+   */
+  claim(sid: bigint, members: readonly string[], servers: readonly QuorumServer[]): void {
     const { path } = this;
+    this.#checkMyid(this.#notes.id ?? String(sid), servers);
     const { members: before = [] } = this.#notes;
     if (before.length > 0 && !before.some((member) => members.includes(member)))
       throw impossible(`the folder ${path} has the data of another ensemble, ${before.join(", ")}`, another);
@@ -83,8 +115,18 @@ export class ObservedFolder {
     if (!isKnown) this.#made = { topFolder: first ?? null };
     // It has every znode, whatever its ACL.
     chmodSync(path, 0o700);
-    this.note({});
+    this.note({ id: String(sid) });
     replaceFile(join(path, "myid"), Buffer.from(`${sid}\n`));
+  }
+
+  /** Shows `zabra backup` that the observer is running. Call it regularly while the observer has a leader. */
+  heartbeat(): void {
+    // The file is empty, so a full disk cannot fail this once the file exists. Truncation sets its mtime.
+    writeFileSync(join(this.path, heartbeatName), "");
+  }
+
+  removeHeartbeat(): void {
+    rmSync(join(this.path, heartbeatName), { force: true });
   }
 
   /** Writes notes down, durably. */

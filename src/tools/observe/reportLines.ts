@@ -10,7 +10,7 @@ export type ReportLine =
       readonly leader: number;
       readonly version: string;
       readonly proof: "digests" | "reads";
-      /** The file with the login of the console, if other machines reach it. */
+      /** The file with the super user's credentials. */
       readonly login?: string;
     }
   | { readonly zxid: string; readonly compared: number; readonly differ: 0 }
@@ -39,7 +39,7 @@ function sentenceOf(line: ReportLine): string {
     return (
       `observing ZooKeeper ${line.version} as server ${line.id}; server ${line.leader} leads\n` +
       `proof: by ${line.proof}\nconsole: ${line.console}\nclients may read at: ${line.connectString}` +
-      (line.login === undefined ? "" : `\nlogin of the console: in ${line.login}`)
+      (line.login === undefined ? "" : `\nsuper user credentials: in ${line.login}`)
     );
   if ("end" in line) return `stopped: ${countText(line.compared)} compared, ${line.differ} differ`;
   if ("compared" in line) return `${line.zxid}: ${countText(line.compared)} compared, ${line.differ} differ`;

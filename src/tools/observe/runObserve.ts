@@ -6,14 +6,16 @@ import { visibleText } from "../../core/visibleText.ts";
 import { ZabraError } from "../../core/zabraError.ts";
 import { delay, steadyMs } from "../../node/realTime.ts";
 import { handleHangup } from "../../shell/cli/signals.ts";
-import { isWildcard } from "../../shell/config/listenAddress.ts";
+import { isLoopback, isWildcard } from "../../shell/config/listenAddress.ts";
 import { ExitCode } from "../../shell/exitCodes.ts";
 import { ageMs } from "../../shell/metrics/prometheusPort.ts";
 import { hostAndPort } from "../../shell/running/serverAddress.ts";
 import { runServer, type Server } from "../../shell/server/server.ts";
 import { connectOptions } from "../connection/openConnection.ts";
+import { heartbeatMs } from "../transfer/observerDirectory.ts";
 import { withProgress } from "../transfer/progressLine.ts";
 import { stopSignal } from "../transfer/toolWords.ts";
+import { AccessPolicy } from "./accessPolicy.ts";
 import { findEnsemble, impossible } from "./findEnsemble.ts";
 import { firstJoin } from "./firstJoin.ts";
 import { guestConfig, readConfigKeys, type GuestConfig } from "./guestConfig.ts";
@@ -115,18 +117,23 @@ class ObserveRun {
     if (different !== null) return this.#end({ kind: "different", zxid: different });
     const found = await findEnsemble(options.addresses, options.servers, client);
     const members = new MemberList(found.members, options.servers, options.id);
+    const policy = new AccessPolicy(options, client);
+    await policy.probe();
     signal.throwIfAborted();
-    folder.claim(members.sid, memberPlaces(members));
-    const configured = await guestConfig(options, written, members);
+    // The files contain every znode, whatever its ACL.
+    process.umask(0o077);
+    folder.claim(members.sid, memberPlaces(members), found.members);
+    const configured = await guestConfig(options, written, members, policy);
     signal.throwIfAborted();
     const tell = this.#tell.bind(this);
-    const parts = { options, client, found, members, folder, tell, end: this.#end.bind(this) };
+    const parts = { options, client, found, members, folder, policy, tell, end: this.#end.bind(this) };
     const log = new GuestLog(join(folder.path, "observe.log"));
     this.#log = log;
     const guest = new Observation(parts);
     this.#watchdog = new Watchdog();
     const server = await runServer(configured.config, { log: log.log, guest });
     this.#running = { server, guest };
+    folder.heartbeat();
     void server.closed.then(() => this.#end({ kind: "failed", error: impossible(log.fatal, "") }));
     this.#repeat(tickMs, () =>
       steadyMs() < untilMs ? guest.comparison.tick() : this.#end({ kind: "stopped" }),
@@ -138,7 +145,7 @@ class ObserveRun {
 
   /** The tree is whole: writes the first line, and goes on reporting. */
   async #begin(server: Server, guest: Observation, parts: ObservationParts, own: GuestConfig): Promise<void> {
-    const { options, found, members, folder } = parts;
+    const { options, found, members, folder, policy } = parts;
     const { context, member, data } = guest.server;
     const adminPort = await server.adminPort();
     if (this.#ending !== null) return;
@@ -148,7 +155,10 @@ class ObserveRun {
     let leader: number | null = Number(member.peer.currentVote.leader);
     const scheme = (context.config.admin?.tls ?? null) === null ? "http" : "https";
     this.#write({
-      connectString: hostAndPort(host, server.address.port),
+      connectString: hostAndPort(
+        policy.usesTls && !isLoopback(host) ? "127.0.0.1" : host,
+        server.address.port,
+      ),
       console: `${scheme}://${hostAndPort(host, adminPort)}/`,
       id: Number(members.sid),
       leader,
@@ -159,6 +169,7 @@ class ObserveRun {
     for (const line of this.#early?.splice(0) ?? []) this.#write(line);
     this.#early = null;
     for (const { level, text } of own.notices) if (level !== "info") say(text);
+    this.#enforce(policy, own.loginFile, guest);
     if (process.pid === 1) say("as process 1 it cannot be killed if it stands still; start it with --init");
     if (guest.changedAt !== null) return this.#end({ kind: "different", zxid: guest.changedAt });
     this.#repeat(tickMs, () => {
@@ -170,11 +181,33 @@ class ObserveRun {
     this.#repeat(reportMs, () =>
       this.#tell({ zxid: formatHex(data.lastZxid), compared: guest.proof.compared, differ: 0 }),
     );
+    this.#repeat(heartbeatMs, () => {
+      if (context.machines.core !== null) folder.heartbeat();
+    });
     this.#repeat(ageMs, () => context.machines.metrics?.age());
     this.#repeat(votersMs, async () => {
       if (guest.unknownLeader !== null) await guest.askForMembers();
       const urls = options.adminServers ?? usualAdminServers(members.voters, found.readers);
       if (guest.proof.by === "digests") await guest.comparison.lookAtVoters(urls, members.voters);
+    });
+  }
+
+  /** Reports whether clients need credentials, and probes the ensemble again after each election. */
+  #enforce(policy: AccessPolicy, loginFile: string | null, { server }: Observation): void {
+    let { core } = server.context.machines;
+    let reported: string | null = null;
+    const report = (): void => {
+      const restriction = policy.describeRestriction(loginFile);
+      if (restriction !== null && restriction !== reported) say(restriction);
+      reported = restriction;
+    };
+    report();
+    this.#repeat(tickMs, async () => {
+      const current = server.context.machines.core;
+      if (current === null || current === core) return;
+      core = current;
+      await policy.probe();
+      report();
     });
   }
 
@@ -198,6 +231,7 @@ class ObserveRun {
       ending.kind !== "different" && late !== null ? { kind: "different", zxid: late } : ending;
     await Promise.all([server?.stop(), guest?.comparison.stop()]);
     await this.#log?.close();
+    if (server !== undefined) this.#folder.removeHeartbeat();
     if (end.kind === "different") {
       const zxid = formatHex(end.zxid);
       this.#write({ event: "different", zxid, ...(end.path === undefined ? {} : { path: end.path }) });

@@ -13,6 +13,7 @@ import { askForSnapshot, isAdminAddress } from "./adminSnapshot.ts";
 import { backupTime, clockFault, listBackups, type NamedBackup } from "./backupNames.ts";
 import { isReplaced } from "./backupRecord.ts";
 import { findTime } from "./findTime.ts";
+import { findObserverDirectory } from "./observerDirectory.ts";
 import { loadFolder } from "./loadFolder.ts";
 import { loadSnapshot, type StoredState } from "./storedState.ts";
 import { momentText, type Moment } from "./toolWords.ts";
@@ -116,7 +117,8 @@ async function foldersIn(
 ): Promise<FoundFolders> {
   const snapshots = await dataFolderIn(place);
   // A backup of an AdminServer is a snapshot alone.
-  if (snapshots !== null && logs === undefined && !isBackup(place) && !(await hasLogs(snapshots)))
+  const mayLackLogs = isBackup(place) || findObserverDirectory(place) !== null;
+  if (snapshots !== null && logs === undefined && !mayLackLogs && !(await hasLogs(snapshots)))
     warn(
       `${place} has snapshots alone. If it is the dataDir of a server with a dataLogDir, name that with --logs: the last ` +
         "transactions are there",

@@ -155,7 +155,7 @@ async function writeOut(
 
 /**
  * Writes a file under another name first, so that half an export replaces nothing. A link stays one, and a
- * file keeps its rights. What is no file, as /dev/null, must not be replaced by one.
+ * file keeps its mode. A new file is private, because it ignores ACLs. What is no file, as /dev/null, must not be replaced by one.
  */
 async function toFile(source: Readable, output: string, signal: AbortSignal): Promise<void> {
   const before = await stat(output).catch(() => null);
@@ -164,7 +164,9 @@ async function toFile(source: Readable, output: string, signal: AbortSignal): Pr
   // In containers, many processes have the same number.
   const part = isReplaced ? `${target}.${randomUUID()}.tmp` : output;
   try {
-    await pipeline(source, createWriteStream(part, { mode: before?.mode, flush: isReplaced }), { signal });
+    await pipeline(source, createWriteStream(part, { mode: before?.mode ?? 0o600, flush: isReplaced }), {
+      signal,
+    });
     if (isReplaced) await rename(part, target);
   } catch (error) {
     if (isReplaced) await rm(part, { force: true });

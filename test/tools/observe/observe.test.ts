@@ -1,6 +1,4 @@
 import { expect } from "chai";
-import { spawn } from "node:child_process";
-import { once } from "node:events";
 import {
   existsSync,
   mkdirSync,
@@ -13,56 +11,12 @@ import {
 } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { createInterface } from "node:readline";
 import { connect, type ZooKeeper } from "../../../src/client/node/nodeClient.ts";
 import { startServer } from "../../../src/index.ts";
 import { FeedReader } from "../../console/feedReader.ts";
 import { TestEnsemble, word } from "../../ensemble/testEnsemble.ts";
-import { programWords } from "../../support/programWords.ts";
 import { createBody, RawClient, text } from "../../support/rawClient.ts";
-
-type Line = Readonly<Record<string, string | number | undefined>>;
-
-/** The command as a process. */
-class Observer {
-  readonly lines: Line[] = [];
-  readonly ended: Promise<{ code: number | null; stderr: string }>;
-  /** Resolves when standard error has a text. */
-  readonly complains: Promise<unknown>;
-  readonly #child;
-  readonly #output;
-
-  constructor(address: string, folder: string, ...more: string[]) {
-    const words = ["observe", address, "--data-dir", folder, "--port", "0", "--admin-port", "0", ...more];
-    const child = spawn(process.execPath, [...programWords, ...words], { stdio: ["ignore", "pipe", "pipe"] });
-    this.#child = child;
-    this.#output = createInterface(child.stdout).on("line", (line) =>
-      this.lines.push(JSON.parse(line) as Line),
-    );
-    let stderr = "";
-    child.stderr.on("data", (chunk: Buffer) => (stderr += chunk.toString()));
-    this.complains = once(child.stderr, "data");
-    this.ended = once(child, "close").then(() => ({ code: child.exitCode, stderr }));
-  }
-
-  /** Resolves with the first line that passes, now or later. */
-  async line(passes: (line: Line) => boolean = () => true): Promise<Line> {
-    const gone = this.ended.then(({ stderr }) => stderr);
-    for (;;) {
-      const found = this.lines.find(passes);
-      if (found !== undefined) return found;
-      const next = await Promise.race([once(this.#output, "line"), gone]);
-      if (typeof next === "string" && !this.lines.some(passes)) throw new Error(`it has ended: ${next}`);
-    }
-  }
-
-  stop(): Observer["ended"] {
-    this.#child.kill("SIGTERM");
-    return this.ended;
-  }
-}
-
-const portOf = (address: Line[string]): number => Number(/:(\d+)\/?$/.exec(String(address))?.[1]);
+import { Observer, portOf } from "./observerProcess.ts";
 
 describe("zabra observe", function () {
   this.timeout(60_000);
@@ -106,7 +60,8 @@ describe("zabra observe", function () {
     const before = await zk.set("/app", "first");
     const client = await RawClient.open(portOf(first["connectString"]));
     await client.connect();
-    const feed = await FeedReader.open(portOf(first["console"]), client);
+    const login = `digest ${readFileSync(String(first["login"]), "utf8").trim()}`;
+    const feed = await FeedReader.open(portOf(first["console"]), client, { login });
     expect((await feed.next("server")).guest).to.include({ by: "digests" });
     // The refusal waits for the sync before it.
     client.send(1, 9, text("/"));

@@ -1,0 +1,57 @@
+import { readFileSync, statSync } from "node:fs";
+import { basename, dirname, join, resolve } from "node:path";
+import { hasCode } from "../../core/storage/fileSystem.ts";
+import { delay, steadyMs } from "../../node/realTime.ts";
+import { userOfFolder } from "../../shell/disk/folderLock.ts";
+
+/** Files that `zabra observe` keeps beside `version-2`. */
+export const notesName = "observe.json";
+export const heartbeatName = "observe.heartbeat";
+/** How often an observer that has a leader touches its heartbeat file. */
+export const heartbeatMs = 500;
+/** The watchdog kills an observer that hangs for this long. */
+const heartbeatTimeoutMs = 10_000;
+
+function readIfPresent(file: string): string | null {
+  try {
+    return readFileSync(file, "utf8");
+  } catch (error) {
+    if (hasCode(error, "ENOENT") || hasCode(error, "ENOTDIR")) return null;
+    throw error;
+  }
+}
+
+/** Returns the content of the myid file, or null if there is none. */
+export function readMyid(directory: string): string | null {
+  return readIfPresent(join(directory, "myid"))?.trim() ?? null;
+}
+
+/**
+ * Returns the observer's data directory if `path` is one, or its `version-2`. Returns null for any other path,
+ * including a directory that a member has taken over.
+ */
+export function findObserverDirectory(path: string): string | null {
+  const absolute = resolve(path);
+  const directory = basename(absolute) === "version-2" ? dirname(absolute) : absolute;
+  const notes = readIfPresent(join(directory, notesName));
+  if (notes === null) return null;
+  const id = /"id":"(\d+)"/.exec(notes)?.[1];
+  return id === undefined || id === (readMyid(directory) ?? id) ? directory : null;
+}
+
+/**
+ * Returns why the data in an observer's directory is stale, or null if it is current. Waiting for a heartbeat
+ * needs no synchronized clocks, and works from another container.
+ */
+export async function findStaleReason(directory: string, signal: AbortSignal): Promise<string | null> {
+  const readHeartbeat = (): number | undefined =>
+    statSync(join(directory, heartbeatName), { throwIfNoEntry: false })?.mtimeMs;
+  const first = readHeartbeat();
+  // Earlier releases have no heartbeat.
+  if (first === undefined) return (await userOfFolder(directory)) === null ? "is not running" : null;
+  for (const untilMs = steadyMs() + heartbeatTimeoutMs; steadyMs() < untilMs;) {
+    await delay(heartbeatMs / 5, undefined, { signal });
+    if ((readHeartbeat() ?? first) !== first) return null;
+  }
+  return `is down or has had no leader since ${new Date(first).toISOString()}`;
+}

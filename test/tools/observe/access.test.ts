@@ -1,0 +1,83 @@
+import { expect } from "chai";
+import { readFileSync } from "node:fs";
+import { FeedReader } from "../../console/feedReader.ts";
+import { word } from "../../ensemble/testEnsemble.ts";
+import { ObservedEnsemble } from "./observedEnsemble.ts";
+import { portOf, type Line } from "./observerProcess.ts";
+
+describe("access to the observer", function () {
+  this.timeout(60_000);
+  let setup: ObservedEnsemble;
+  afterEach(() => setup.end());
+
+  const superLogin = (first: Line): string => readFileSync(String(first["login"]), "utf8").trim();
+
+  /** Resolves with the data of a znode at the observer, or with the name of the error. */
+  async function read(first: Line, path: string, auth?: string): Promise<string> {
+    const client = await setup.connect(first["connectString"], auth);
+    return client.get(path).then(
+      ({ data }) => Buffer.from(data).toString(),
+      (error: Error) => error.name,
+    );
+  }
+
+  async function get(first: Line, path: string, authorization?: string): Promise<[number, string]> {
+    const headers = authorization === undefined ? {} : { authorization };
+    const response = await fetch(`${String(first["console"])}${path}`, { headers });
+    return [response.status, await response.text()];
+  }
+
+  it("serves an open ensemble's protected znodes and session IDs only to its super user", async () => {
+    setup = await ObservedEnsemble.start();
+    const zk = await setup.connect(undefined, "app:pw");
+    await zk.create("/open", "public");
+    await zk.create("/by-address", "secret", { acl: [{ scheme: "ip", id: "127.0.0.1", perms: "r" }] });
+    // Full rights on the root do not grant access to the znodes below it.
+    const rights = [...(await zk.getAcl("/")).acl, { scheme: "auth", id: "", perms: "cdrwa" }];
+    await zk.setAcl("/", rights);
+    const first = await setup.observe().line();
+    expect([await read(first, "/open"), await read(first, "/by-address")]).to.deep.equal([
+      "public",
+      "NoAuthError",
+    ]);
+    for (const command of ["snapshot", "dump", "top_clients", "watches"])
+      for (const authorization of [undefined, "digest made:up", "digest app:pw", "ip"]) {
+        const [status, body] = await get(first, `commands/${command}`, authorization);
+        expect(status).to.equal(authorization === undefined ? 401 : 403);
+        expect(body).to.include("Authorization: digest super:");
+      }
+    expect((await get(first, "commands/snapshot", `digest ${superLogin(first)}`))[1]).to.include("secret");
+    expect(await word(portOf(first["connectString"]), "dump")).to.include("not in the whitelist");
+    const feed = await FeedReader.visit(portOf(first["console"]));
+    expect((await feed.next("access")).login).to.equal("needed");
+    feed.web.terminate();
+  });
+
+  it("requires credentials if the ensemble does, and says which", async () => {
+    setup = await ObservedEnsemble.start({ "enforce.auth.enabled": true, "enforce.auth.schemes": "digest" });
+    const observer = setup.observe("--auth", "digest:app:pw");
+    const first = await observer.line();
+    await (await setup.connect(undefined, "app:pw")).create("/inside", "text");
+    await (await setup.connect(first["connectString"], superLogin(first))).sync();
+    for (const auth of [undefined, "made:up"])
+      expect(await read(first, "/inside", auth)).to.equal("SessionClosedRequireAuthError");
+    for (const auth of ["app:pw", superLogin(first)])
+      expect(await read(first, "/inside", auth)).to.equal("text");
+    expect((await get(first, "commands/hot_paths"))[0]).to.equal(401);
+    expect((await get(first, "metrics"))[1])
+      .to.include("zabra_compared_total")
+      .and.not.include("inside");
+    expect((await observer.stop()).stderr).to.match(
+      /rejects anonymous clients.*--auth "digest:\$\(cat .*login\)"/,
+    );
+  });
+
+  it("opens only the metrics with --host", async () => {
+    setup = await ObservedEnsemble.start();
+    await (await setup.connect()).create("/open", "public");
+    const first = await setup.observe("--host", "0.0.0.0").line();
+    expect(await read(first, "/open")).to.equal("SessionClosedRequireAuthError");
+    expect(await read(first, "/open", superLogin(first))).to.equal("public");
+    expect((await get(first, "metrics"))[0]).to.equal(200);
+  });
+});

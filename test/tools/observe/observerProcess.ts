@@ -1,0 +1,47 @@
+import { spawn } from "node:child_process";
+import { once } from "node:events";
+import { createInterface } from "node:readline";
+import { programWords } from "../../support/programWords.ts";
+
+export type Line = Readonly<Record<string, string | number | undefined>>;
+
+/** The command as a process. */
+export class Observer {
+  readonly lines: Line[] = [];
+  readonly ended: Promise<{ code: number | null; stderr: string }>;
+  /** Resolves when standard error has a text. */
+  readonly complains: Promise<unknown>;
+  readonly #child;
+  readonly #output;
+
+  constructor(address: string, folder: string, ...more: string[]) {
+    const words = ["observe", address, "--data-dir", folder, "--port", "0", "--admin-port", "0", ...more];
+    const child = spawn(process.execPath, [...programWords, ...words], { stdio: ["ignore", "pipe", "pipe"] });
+    this.#child = child;
+    this.#output = createInterface(child.stdout).on("line", (line) =>
+      this.lines.push(JSON.parse(line) as Line),
+    );
+    let stderr = "";
+    child.stderr.on("data", (chunk: Buffer) => (stderr += chunk.toString()));
+    this.complains = once(child.stderr, "data");
+    this.ended = once(child, "close").then(() => ({ code: child.exitCode, stderr }));
+  }
+
+  /** Resolves with the first line that passes, now or later. */
+  async line(passes: (line: Line) => boolean = () => true): Promise<Line> {
+    const gone = this.ended.then(({ stderr }) => stderr);
+    for (;;) {
+      const found = this.lines.find(passes);
+      if (found !== undefined) return found;
+      const next = await Promise.race([once(this.#output, "line"), gone]);
+      if (typeof next === "string" && !this.lines.some(passes)) throw new Error(`it has ended: ${next}`);
+    }
+  }
+
+  stop(): Observer["ended"] {
+    this.#child.kill("SIGTERM");
+    return this.ended;
+  }
+}
+
+export const portOf = (address: Line[string]): number => Number(/:(\d+)\/?$/.exec(String(address))?.[1]);
