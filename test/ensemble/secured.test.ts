@@ -12,6 +12,7 @@ import { connectClient, type NodeClient } from "../client/nodeClient.ts";
 import { PeerTransport } from "../../src/shell/quorum/peerTransport.ts";
 import { QuorumSasl } from "../../src/shell/quorum/quorumSasl.ts";
 import { askHttp } from "../support/askHttp.ts";
+import { makeCertificate } from "../support/certificates.ts";
 import { freePorts } from "../support/freePorts.ts";
 import { serving, synced, TestEnsemble, word, type TestMember } from "./testEnsemble.ts";
 
@@ -144,6 +145,41 @@ describe("servers that ask each other who they are", function () {
     secured.on("error", () => undefined);
     await new Promise((resolve) => secured.once("close", resolve));
     await works();
+  });
+
+  it("use client.keyStore for outbound connections and server.trustStore for inbound ones", async () => {
+    const keys: Record<string, string | boolean> = { sslQuorum: true };
+    const issuers = {
+      serverAuth: makeCertificate({ name: "server CA", isCa: true }),
+      clientAuth: makeCertificate({ name: "client CA", isCa: true }),
+    };
+    for (const [usage, keyStore, trustStore] of [
+      ["serverAuth", "keyStore", "trustStore"],
+      ["clientAuth", "client.keyStore", "server.trustStore"],
+    ] as const) {
+      const issuer = issuers[usage];
+      const { pem } = makeCertificate({ issuer, hosts: ["127.0.0.1"], extendedKeyUsage: [usage] });
+      for (const [name, content] of [
+        [keyStore, pem],
+        [trustStore, issuer.certPem],
+      ]) {
+        keys[`ssl.quorum.${name}.location`] = join(folder, `${name}.pem`);
+        await writeFile(join(folder, `${name}.pem`), content);
+      }
+    }
+    ensemble = await TestEnsemble.make(3, [], keys);
+    await ensemble.start();
+    await works();
+
+    // Only ssl.quorum.trustStore has the issuer of this certificate.
+    const leader = await ensemble.leader();
+    const rejected = leader.says(/ssl\.quorum\.server\.trustStore does not hold its issuer/);
+    const { pem } = makeCertificate({ issuer: issuers.serverAuth, hosts: ["127.0.0.1"] });
+    const port = portsOf(leader).election;
+    const socket = connectTls({ port, host: "127.0.0.1", cert: pem, key: pem, rejectUnauthorized: false });
+    socket.on("error", () => undefined);
+    await rejected;
+    socket.destroy();
   });
 
   for (const [store, reason] of [

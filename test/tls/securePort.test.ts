@@ -85,6 +85,21 @@ describe("the TLS client port", () => {
     });
   }
 
+  for (const [trusted, other, isAccepted] of [
+    ["ca.pem", "stranger.pem", true],
+    ["stranger.pem", "ca.pem", false],
+  ] as const)
+    it(`${isAccepted ? "accepts" : "rejects"} a client by ssl.server.trustStore, whatever ssl.trustStore has`, async () => {
+      const stores = {
+        "ssl.trustStore.location": folder + other,
+        "ssl.server.trustStore.location": folder + trusted,
+      };
+      server = await startServer({ config: { ...pemKeys, ...stores, secureClientPort: 0 } });
+      const client = new RawClient(await tlsSocket(server.securePort, true));
+      expect(await client.connect()).to.equal(isAccepted);
+      client.close();
+    });
+
   it("has room for clients of an address that has used up the plain port", async () => {
     server = await startServer({ config: { ...pemKeys, secureClientPort: 0, maxClientCnxns: 1 } });
     const plain = await RawClient.open(server.port);

@@ -112,7 +112,7 @@ function needsCertificate({ tls }: AdminAddress): boolean {
 /** Returns the server's own certificate and key, for an AdminServer that demands a certificate. */
 async function ownCertificate({ settings }: AdminTlsConfig): Promise<SecureContextOptions> {
   const { buildSecureContextOptions } = await import("../tls/secureContext.ts");
-  return buildSecureContextOptions(settings, readStoreFile).context;
+  return buildSecureContextOptions(settings, readStoreFile, undefined, "client").context;
 }
 
 async function ask(admin: AdminAddress, path: string): Promise<{ status: number; body: string }> {

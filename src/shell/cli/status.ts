@@ -58,12 +58,12 @@ export function placeOf({ host, port }: ListenAddress): string {
 }
 
 /**
- * Connects to an address of `clientAddressOf`. With TLS, it shows the server's own certificate, because the
- * server may demand one. Rejects with ZabraError if the stores are unusable.
+ * Connects to an address of `clientAddressOf`. With TLS, it shows the certificate of `ssl.client.keyStore`
+ * or the server's own, because the server may demand one. Rejects with ZabraError if the stores are unusable.
  */
 export async function connectAsClient(config: ServerConfig, address: ListenAddress): Promise<Socket> {
   if (address === config.network.clientAddress) return connect(optionsOf(address));
-  const { context } = await openClientStores(config);
+  const { context } = await openClientStores(config, "client");
   // The question and its answer are no secret, so it does not matter who answers.
   return connectTls({ ...context, ...optionsOf(address), rejectUnauthorized: false });
 }

@@ -138,6 +138,8 @@ function adminTls(settings: Settings): AdminTlsConfig | null {
     reload: settings.boolean("sslQuorumReloadCertFiles"),
     settings: {
       ...readTls(settings, "ssl.quorum."),
+      // As in ZooKeeper 3.10, the AdminServer verifies clients with ssl.quorum.trustStore only.
+      serverTrustStore: undefined,
       clientAuth: needsCertificate ? "NEED" : "NONE",
       superUser: settings.text("X509AuthenticationProvider.superUser"),
       // Operators may come from any address.

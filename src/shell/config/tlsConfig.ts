@@ -58,6 +58,8 @@ export function readTls(settings: Settings, prefix: TlsPrefix): TlsSettings {
     prefix,
     keyStore: store(settings, `${prefix}keyStore`),
     trustStore: store(settings, `${prefix}trustStore`),
+    clientKeyStore: store(settings, `${prefix}client.keyStore`),
+    serverTrustStore: store(settings, `${prefix}server.trustStore`),
     protocol: settings.nonEmpty(`${prefix}protocol`),
     enabledProtocols: settings.nonEmpty(`${prefix}enabledProtocols`),
     ciphersuites: settings.nonEmpty(`${prefix}ciphersuites`),

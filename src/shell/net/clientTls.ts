@@ -3,6 +3,7 @@ import { createSecureContext } from "node:tls";
 import { errorText } from "../../core/thrown.ts";
 import { ZabraError } from "../../core/zabraError.ts";
 import type { ServerConfig } from "../config/serverConfig.ts";
+import type { TlsRole } from "../tls/tlsDefaults.ts";
 import type { TlsServerOptions } from "../tls/tlsServerOptions.ts";
 
 /** Reads the store and password files of the client ports. */
@@ -17,11 +18,11 @@ export function needsTls({ network }: ServerConfig): boolean {
  * Opens and tests the key and trust stores of the client ports. Throws ZabraError if they are unusable.
  * Apache does not check them at the start, and then fails each client.
  */
-export async function openClientStores({ tls }: ServerConfig): Promise<TlsServerOptions> {
+export async function openClientStores({ tls }: ServerConfig, role?: TlsRole): Promise<TlsServerOptions> {
   // Loading TLS takes a tenth of the start, so servers without TLS skip it.
   const { buildSecureContextOptions } = await import("../tls/secureContext.ts");
   try {
-    const options = buildSecureContextOptions(tls.settings, readStoreFile);
+    const options = buildSecureContextOptions(tls.settings, readStoreFile, undefined, role);
     createSecureContext(options.context);
     return options;
   } catch (error) {

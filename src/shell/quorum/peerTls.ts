@@ -14,14 +14,13 @@ import { buildSecureContextOptions } from "../tls/secureContext.ts";
 import { RevocationCheck } from "../tls/revocation/revocationCheck.ts";
 import { StoreKeeper } from "../tls/certReload.ts";
 import { TlsAcceptor } from "../tls/tlsAcceptor.ts";
-import { clearTimeout, setTimeout } from "../../node/realTime.ts";
-import type { TlsLog } from "../tls/tlsServerOptions.ts";
+import { clearTimeout, setTimeout, wallMs } from "../../node/realTime.ts";
+import { selectStores } from "../tls/tlsDefaults.ts";
+import type { TlsLog, TlsServerOptions } from "../tls/tlsServerOptions.ts";
 import type { ZabraError } from "../../core/zabraError.ts";
 
 /** Most unfinished handshakes, far above the size of any ensemble. */
 const handshakesMax = 1000;
-
-const SIDES: Sides = { other: "other server", prefix: "ssl.quorum.", isDialled: true };
 
 /** A connection between servers has few seconds, in which a silent responder must leave time for lists. */
 const revocation = { silenceMs: 1000 };
@@ -35,7 +34,10 @@ export class PeerTls {
   readonly dials: boolean;
   readonly #config: QuorumTlsConfig;
   readonly #acceptor: TlsAcceptor;
-  readonly #stores: StoreKeeper;
+  /** One for both directions, or one for each if their stores differ. */
+  readonly #stores: readonly StoreKeeper[];
+  /** Describes outbound connections in messages. */
+  readonly #sides: Sides;
   /** Contexts for connections that this server opens. */
   readonly #contexts: HandshakeContexts<SecureContext>;
   readonly #revocation: RevocationCheck;
@@ -45,11 +47,19 @@ export class PeerTls {
   constructor(config: QuorumTlsConfig, log: TlsLog, knownHosts: KnownHosts) {
     this.dials = config.dials;
     this.#config = config;
-    const options = buildSecureContextOptions(config.settings, readStoreFile);
-    for (const warning of options.warnings) log.warn(warning.text, warning);
-    this.#trusted = options.trusted;
+    const { settings } = config;
+    const { keyStoreName } = selectStores(settings, "client");
+    this.#sides = { other: "other server", prefix: "ssl.quorum.", isDialled: true, keyStoreName };
+    const isShared = settings.clientKeyStore === undefined && settings.serverTrustStore === undefined;
+    const options = buildSecureContextOptions(settings, readStoreFile);
+    const outbound = isShared
+      ? options
+      : buildSecureContextOptions(settings, readStoreFile, wallMs(), "client");
+    const warnings = new Map([...options.warnings, ...outbound.warnings].map((each) => [each.text, each]));
+    for (const [text, warning] of warnings) log.warn(text, warning);
+    this.#trusted = outbound.trusted;
     this.#revocation = new RevocationCheck(config.settings, revocation);
-    this.#contexts = new HandshakeContexts(options, "client", (context) => createSecureContext(context));
+    this.#contexts = new HandshakeContexts(outbound, "client", (context) => createSecureContext(context));
     this.#acceptor = new TlsAcceptor({
       server: options,
       settings: config.settings,
@@ -59,22 +69,24 @@ export class PeerTls {
       namesOf: (address) => namesOf(address, knownHosts()),
       revocation,
     });
-    this.#stores = new StoreKeeper(options, {
-      settings: config.settings,
-      readFile: readStoreFile,
-      isOn: config.reload,
-      apply: (changed) => {
-        this.#contexts.replace(changed);
-        this.#trusted = changed.trusted;
-        this.#acceptor.setContext(changed);
-      },
-      log,
-    });
+    const applyOutbound = (changed: TlsServerOptions): void => {
+      this.#contexts.replace(changed);
+      this.#trusted = changed.trusted;
+    };
+    const applyInbound = (changed: TlsServerOptions): void => {
+      if (isShared) applyOutbound(changed);
+      this.#acceptor.setContext(changed);
+    };
+    const reload = { settings, readFile: readStoreFile, isOn: config.reload, log };
+    this.#stores = [
+      new StoreKeeper(options, { ...reload, apply: applyInbound }),
+      ...(isShared ? [] : [new StoreKeeper(outbound, { ...reload, role: "client", apply: applyOutbound })]),
+    ];
   }
 
   /** When the certificate for other servers ends, in ms since 1970. */
   get certificateEndMs(): number {
-    return this.#stores.certificateEndMs;
+    return Math.min(...this.#stores.map(({ certificateEndMs }) => certificateEndMs));
   }
 
   /** Starts TLS on an open connection. Returns a function that cancels it; `end` is then not called. */
@@ -104,14 +116,14 @@ export class PeerTls {
       giveUp();
       end.failed(`TLS: ${reason}`, "warn");
     };
-    const onError = (error: Error): void => fail(handshakeError(error, socket, SIDES).message);
-    const onClose = (): void => fail(closedWords(SIDES));
+    const onError = (error: Error): void => fail(handshakeError(error, socket, this.#sides).message);
+    const onClose = (): void => fail(closedWords(this.#sides));
     const onSecure = (): void => {
       this.#checkCertificate(socket.getPeerX509Certificate(), host, address).then(
         () => {
           if (isOver) return;
           leave();
-          socket.on("error", putInWords);
+          socket.on("error", (error: Error) => putInWords(error, this.#sides));
           end.ready(socket);
         },
         (error: unknown) => fail(errorText(error)),
@@ -156,7 +168,7 @@ export class PeerTls {
   }
 
   close(): void {
-    this.#stores.close();
+    for (const stores of this.#stores) stores.close();
     this.#acceptor.close();
   }
 }
@@ -165,9 +177,9 @@ export class PeerTls {
  * Rewrites the message of an error that ends a connection. In TLS 1.3, the other side checks the certificate
  * of the connecting server only after that server considers the connection ready.
  */
-function putInWords(error: Error): void {
+function putInWords(error: Error, sides: Sides): void {
   const reason: unknown = Reflect.get(error, "reason");
-  if (typeof reason === "string") error.message = refusalWords(reason, SIDES);
+  if (typeof reason === "string") error.message = refusalWords(reason, sides);
 }
 
 /** Adds the setting that checks names. The acceptor does not know it, because it serves all ports. */

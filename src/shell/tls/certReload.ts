@@ -7,12 +7,14 @@ import { errorText } from "../../core/thrown.ts";
 import type { ReadFile } from "./keyStore.ts";
 import { buildSecureContextOptions } from "./secureContext.ts";
 import type { TlsLog } from "./tlsServerOptions.ts";
-import type { TlsSettings } from "./tlsDefaults.ts";
-import { clearInterval, clearTimeout, setInterval, setTimeout } from "../../node/realTime.ts";
+import { selectStores, type RoleStores, type TlsRole, type TlsSettings } from "./tlsDefaults.ts";
+import { clearInterval, clearTimeout, setInterval, setTimeout, wallMs } from "../../node/realTime.ts";
 import { DateReminder } from "./certificateExpiry.ts";
 
 export interface CertReloadOptions {
   readonly settings: TlsSettings;
+  /** The role whose stores are watched. The default is `server`. */
+  readonly role?: TlsRole;
   readonly readFile: ReadFile;
   /** Called with each new context that could be built, usually TlsAcceptor.setContext. */
   readonly apply: (options: TlsServerOptions) => void;
@@ -56,7 +58,7 @@ export class CertReload {
 
   constructor(options: CertReloadOptions) {
     this.#options = options;
-    this.#files = storeFiles(options.settings);
+    this.#files = storeFiles(selectStores(options.settings, options.role ?? "server"));
     this.#fingerprint = this.#readAll().fingerprint;
     for (const folder of new Set(this.#files.map((file) => dirname(file)))) this.#watch(folder);
     // Reading blocks the server if a network volume hangs. A mere warning is not worth that risk.
@@ -67,7 +69,7 @@ export class CertReload {
 
   /** Reads the files and applies them if they have changed. */
   check(): void {
-    const { settings, log, apply } = this.#options;
+    const { settings, role, log, apply } = this.#options;
     const { fingerprint, readFile } = this.#readAll();
     if (fingerprint === this.#fingerprint) return;
     this.#fingerprint = fingerprint;
@@ -79,7 +81,7 @@ export class CertReload {
       return;
     }
     try {
-      apply(buildSecureContextOptions(settings, readFile));
+      apply(buildSecureContextOptions(settings, readFile, wallMs(), role));
       log.info(`TLS key and trust stores of ${settings.prefix}* were read again after a change`);
     } catch (error) {
       log.error(`changed TLS stores cannot be used, the ones before stay in use: ${errorText(error)}`);
@@ -141,7 +143,7 @@ export class CertReload {
   }
 }
 
-function storeFiles({ keyStore, trustStore }: TlsSettings): string[] {
+function storeFiles({ keyStore, trustStore }: RoleStores): string[] {
   const files = [keyStore?.location, keyStore?.passwordPath, trustStore?.location, trustStore?.passwordPath];
   return [...new Set(files.filter((file): file is string => file !== undefined && file !== ""))];
 }

@@ -18,7 +18,7 @@ const DAY_MS = 24 * 60 * 60 * 1000;
 const OWN_TRUSTED_MAX = 10;
 
 /** Content of the stores of one port. */
-export type DatedStores = Pick<TlsServerOptions, "keys" | "trusted" | "clientAuth">;
+export type DatedStores = Pick<TlsServerOptions, "keys" | "trusted" | "trustStoreName" | "clientAuth">;
 
 /** Returns a warning with a remedy for each certificate that is not valid, or expires within 30 days. */
 export function dateWarnings(stores: DatedStores, prefix: TlsPrefix, nowMs: number): Notice[] {
@@ -26,7 +26,8 @@ export function dateWarnings(stores: DatedStores, prefix: TlsPrefix, nowMs: numb
 }
 
 /** Checks the trust store. A certificate is replaced if one with the same subject is valid in its place. */
-function trustWarnings({ trusted, clientAuth }: DatedStores, prefix: TlsPrefix, nowMs: number): Notice[] {
+function trustWarnings(stores: DatedStores, prefix: TlsPrefix, nowMs: number): Notice[] {
+  const { trusted, trustStoreName = "trustStore", clientAuth } = stores;
   if (clientAuth === "NONE" || trusted.length > OWN_TRUSTED_MAX) return [];
   return trusted.flatMap((certificate) => {
     const span = validSpan(certificate);
@@ -40,7 +41,7 @@ function trustWarnings({ trusted, clientAuth }: DatedStores, prefix: TlsPrefix, 
     const code = isWithin(span, nowMs) ? "ENDING_CERTIFICATE" : "OUTDATED_CERTIFICATE";
     return new Notice(
       "warn",
-      `${prefix}trustStore: the certificate of ${name} ${flaw}`,
+      `${prefix}${trustStoreName}: the certificate of ${name} ${flaw}`,
       "Add a renewed one: certificates that it has signed are refused",
       code,
     );

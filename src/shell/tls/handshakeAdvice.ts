@@ -6,8 +6,19 @@ export interface Sides {
   /** True if this server opened the connection. */
   readonly isDialled?: boolean;
   readonly prefix: TlsPrefix;
+  /** Names of the stores in use, without the prefix. The defaults are `keyStore` and `trustStore`. */
+  readonly keyStoreName?: string;
+  readonly trustStoreName?: string;
   /** On a port for HTTP: the setting that admits clients without a certificate. */
   readonly admitsAll?: string | undefined;
+}
+
+function keyStoreSetting({ prefix, keyStoreName = "keyStore" }: Sides): string {
+  return prefix + keyStoreName;
+}
+
+function trustStoreSetting({ prefix, trustStoreName = "trustStore" }: Sides): string {
+  return prefix + trustStoreName;
 }
 
 /** OpenSSL's reasons for input that is not TLS. */
@@ -25,11 +36,11 @@ export function refusalWords(reason: string, sides: Sides): string {
       return `the ${other} offers no version of TLS that is enabled here (${reason}): see ${prefix}enabledProtocols`;
     case "no shared cipher":
     case "no suitable signature algorithm":
-      return `the ${other} offers nothing that fits this server (${reason}): see ${prefix}ciphersuites and ${prefix}keyStore`;
+      return `the ${other} offers nothing that fits this server (${reason}): see ${prefix}ciphersuites and ${keyStoreSetting(sides)}`;
     case "peer did not return a certificate":
       return (
         `the ${other} shows no certificate (${reason}): give it a key store with one whose issuer ` +
-        `${prefix}trustStore holds, or set ${admitsAll}`
+        `${trustStoreSetting(sides)} holds, or set ${admitsAll}`
       );
     default:
       return reason;
@@ -58,19 +69,20 @@ function alertWords(alert: string, sides: Sides): string {
   if (remedy !== undefined) return `the ${other} refuses this server's certificate (${alert}): ${remedy}`;
   if (alert === "certificate required")
     return (
-      `the ${other} wants a certificate, and this server shows none (${alert}): ${prefix}keyStore needs one whose ` +
+      `the ${other} wants a certificate, and this server shows none (${alert}): ${keyStoreSetting(sides)} needs one whose ` +
       "extendedKeyUsage allows clientAuth"
     );
   if (alert === "protocol version")
     return `the ${other} refuses the versions of TLS that are enabled here (${alert}): see ${prefix}enabledProtocols`;
   if (alert === "handshake failure" || alert === "insufficient security")
-    return `the ${other} refuses what this server offers (${alert}): see ${prefix}ciphersuites and ${prefix}keyStore`;
+    return `the ${other} refuses what this server offers (${alert}): see ${prefix}ciphersuites and ${keyStoreSetting(sides)}`;
   return `the ${other} ended the handshake (${alert})`;
 }
 
 /** Returns what to do about an alert (RFC 8446, 6.2) that is about the certificate of this server. */
-function certificateRemedy(alert: string, { other, prefix }: Sides): string | undefined {
-  const own = `${prefix}keyStore`;
+function certificateRemedy(alert: string, sides: Sides): string | undefined {
+  const { other } = sides;
+  const own = keyStoreSetting(sides);
   const lacksIssuer = `its trust store lacks the issuer of ${own}`;
   switch (alert) {
     case "certificate revoked":
@@ -93,21 +105,22 @@ function certificateRemedy(alert: string, { other, prefix }: Sides): string | un
 }
 
 /** Explains by OpenSSL's code why the other side's certificate is not trusted, with the remedy. */
-export function distrustWords(code: string, { other, prefix }: Sides): string {
-  return `its certificate is not trusted (${code})${remedyOf(code, { other, prefix })}`;
+export function distrustWords(code: string, sides: Sides): string {
+  return `its certificate is not trusted (${code})${remedyOf(code, sides)}`;
 }
 
-function remedyOf(code: string, { other, prefix }: Sides): string {
+function remedyOf(code: string, sides: Sides): string {
+  const { other } = sides;
   switch (code) {
     case "CERT_HAS_EXPIRED":
-      return `: renew it at the ${other}, or its issuer's in ${prefix}trustStore`;
+      return `: renew it at the ${other}, or its issuer's in ${trustStoreSetting(sides)}`;
     case "CERT_NOT_YET_VALID":
       return ": it is for a later time, or one of the two clocks is wrong";
     case "INVALID_PURPOSE":
       return `: its extendedKeyUsage does not allow the ${other} to show it`;
     case "CERT_SIGNATURE_FAILURE":
       return (
-        `: ${prefix}trustStore has another authority of its issuer's name, and the certificate does not say which one ` +
+        `: ${trustStoreSetting(sides)} has another authority of its issuer's name, and the certificate does not say which one ` +
         "has signed it; sign it with an authorityKeyIdentifier"
       );
     case "UNSPECIFIED":
@@ -118,7 +131,7 @@ function remedyOf(code: string, { other, prefix }: Sides): string {
     case "UNABLE_TO_GET_ISSUER_CERT":
     case "UNABLE_TO_GET_ISSUER_CERT_LOCALLY":
     case "UNABLE_TO_VERIFY_LEAF_SIGNATURE":
-      return `: ${prefix}trustStore does not hold its issuer`;
+      return `: ${trustStoreSetting(sides)} does not hold its issuer`;
     default:
       return "";
   }

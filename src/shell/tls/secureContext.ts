@@ -8,7 +8,7 @@ import { dateWarnings } from "./certificateExpiry.ts";
 import { chooseKeys } from "./keyChoice.ts";
 import { loadKeyStore, loadTrustStore, type KeyStoreEntry, type ReadFile } from "./keyStore.ts";
 import { protocolOptions } from "./tlsProtocols.ts";
-import type { TlsSettings } from "./tlsDefaults.ts";
+import { selectStores, type TlsRole, type TlsSettings } from "./tlsDefaults.ts";
 import { usableKeys, withWeakCertificates } from "./certificateUse.ts";
 import { wallMs } from "../../node/realTime.ts";
 
@@ -25,13 +25,17 @@ const SESSION_CONTEXT = {
  *
  * As in Apache, no certificate is trusted without a trust store, because Apache's x509 provider refuses each
  * one. The trust store may contain any certificate of a chain, even the client's own.
+ *
+ * @param role With `client`, loads the stores for outbound connections.
  */
 export function buildSecureContextOptions(
   settings: TlsSettings,
   readFile: ReadFile,
   nowMs = wallMs(),
+  role: TlsRole = "server",
 ): TlsServerOptions {
   const { prefix } = settings;
+  const { keyStore, keyStoreName, trustStore, trustStoreName } = selectStores(settings, role);
   refuseUnsupported(settings);
   const clientAuth = parseClientAuth(settings);
   const protocols = protocolOptions(settings);
@@ -40,17 +44,17 @@ export function buildSecureContextOptions(
     protocols.minVersion === "TLSv1.3",
     protocols.maxVersion === "TLSv1.2",
   );
-  if (settings.keyStore === undefined || settings.keyStore.location === "") {
+  if (keyStore === undefined || keyStore.location === "") {
     throw new ZabraError(`${prefix}keyStore.location is not set`, "TLS needs a key store", {
       code: "ERR_TLS_SETTING",
     });
   }
-  const hasTrust = settings.trustStore !== undefined && settings.trustStore.location !== "";
-  const ca = hasTrust ? loadTrustStore(settings.trustStore, readFile, `${prefix}trustStore`) : [];
+  const hasTrust = trustStore !== undefined && trustStore.location !== "";
+  const ca = hasTrust ? loadTrustStore(trustStore, readFile, prefix + trustStoreName) : [];
   const trusted = ca.map((pem) => new X509Certificate(pem));
   const leftOut: Notice[] = [];
   const { keys, warnings } = usableKeys(
-    loadKeyStore(settings.keyStore, readFile, `${prefix}keyStore`, (notice) => leftOut.push(notice)),
+    loadKeyStore(keyStore, readFile, prefix + keyStoreName, (notice) => leftOut.push(notice)),
   );
   const options = {
     context: {
@@ -68,19 +72,23 @@ export function buildSecureContextOptions(
     clientAuth,
     keys,
     trusted,
+    trustStoreName,
     warnings: [
       ...protocols.warnings,
       ...leftOut,
       ...warnings,
-      ...dateWarnings({ keys, trusted, clientAuth }, prefix, nowMs),
+      ...dateWarnings({ keys, trusted, trustStoreName, clientAuth }, prefix, nowMs),
     ],
   };
-  if (!hasTrust && clientAuth !== "NONE") {
+  if (!hasTrust && (role === "client" || clientAuth !== "NONE")) {
     options.warnings.push(
-      new Notice("warn", `${prefix}trustStore.location is not set: every client certificate will be refused`),
+      new Notice(
+        "warn",
+        `${prefix}trustStore.location is not set: every ${role === "client" ? "server" : "client"} certificate will be refused`,
+      ),
     );
   }
-  return { ...options, context: contextWith(options, chooseKeys(keys, { use: "server", nowMs })) };
+  return { ...options, context: contextWith(options, chooseKeys(keys, { use: role, nowMs })) };
 }
 
 /** Returns the context options with other keys. */

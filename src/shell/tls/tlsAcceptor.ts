@@ -109,6 +109,7 @@ export class TlsAcceptor {
     this.#sides = {
       other: settings.prefix === "ssl.quorum." && rest.admitsAll === undefined ? "other server" : "client",
       prefix: settings.prefix,
+      trustStoreName: server.trustStoreName ?? "trustStore",
       admitsAll: rest.admitsAll,
     };
     this.#sessionEnds = new ResumedSessions(this.#sides);

@@ -20,6 +20,10 @@ export interface TlsSettings {
   readonly prefix: TlsPrefix;
   readonly keyStore?: StoreSettings | undefined;
   readonly trustStore?: StoreSettings | undefined;
+  /** `client.keyStore.*`. Replaces `keyStore` for outbound connections. */
+  readonly clientKeyStore?: StoreSettings | undefined;
+  /** `server.trustStore.*`. Replaces `trustStore` for inbound connections. */
+  readonly serverTrustStore?: StoreSettings | undefined;
   /** One JVM name, such as TLSv1.3. */
   readonly protocol?: string | undefined;
   /** JVM names, separated by commas. */
@@ -44,6 +48,29 @@ export interface TlsSettings {
 }
 
 export type TlsPrefix = "ssl." | "ssl.quorum." | "metricsProvider.ssl.";
+
+/** The side of a TLS connection: a server accepts it, and a client opens it. */
+export type TlsRole = "server" | "client";
+
+/** The stores for one role, and the names of their settings without the prefix. */
+export interface RoleStores {
+  readonly keyStore: StoreSettings | undefined;
+  readonly keyStoreName: string;
+  readonly trustStore: StoreSettings | undefined;
+  readonly trustStoreName: string;
+}
+
+/** Selects the stores for one role, as `X509Util` of ZooKeeper 3.10 does. */
+export function selectStores(settings: TlsSettings, role: TlsRole): RoleStores {
+  const clientKeyStore = role === "client" ? settings.clientKeyStore : undefined;
+  const serverTrustStore = role === "server" ? settings.serverTrustStore : undefined;
+  return {
+    keyStore: clientKeyStore ?? settings.keyStore,
+    keyStoreName: clientKeyStore ? "client.keyStore" : "keyStore",
+    trustStore: serverTrustStore ?? settings.trustStore,
+    trustStoreName: serverTrustStore ? "server.trustStore" : "trustStore",
+  };
+}
 
 /** Returns Apache's defaults for a prefix. Names of clients are checked between peers only. */
 export function defaultTlsSettings(prefix: TlsPrefix): TlsSettings {

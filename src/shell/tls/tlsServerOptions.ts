@@ -15,6 +15,8 @@ export interface TlsServerOptions {
   readonly keys: readonly KeyStoreEntry[];
   /** Trusted certificates. */
   readonly trusted: readonly X509Certificate[];
+  /** Name of the setting that `trusted` comes from, without the prefix. The default is `trustStore`. */
+  readonly trustStoreName?: string;
   /** Warnings about settings that may not work as the operator expects. Each is logged once at the start. */
   readonly warnings: readonly Notice[];
 }

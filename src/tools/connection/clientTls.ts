@@ -37,7 +37,8 @@ function trusted(properties: ClientProperties, ca: string | undefined): { ca?: s
 }
 
 function ownKey(properties: ClientProperties): { cert?: string; key?: string } {
-  const name = "zookeeper.ssl.keyStore";
+  const dedicated = "zookeeper.ssl.client.keyStore";
+  const name = storeOf(properties, dedicated) === undefined ? "zookeeper.ssl.keyStore" : dedicated;
   const store = storeOf(properties, name);
   if (store === undefined) return {};
   const [{ cert, key }] = loadKeyStore(store, readFileSync, name);

@@ -8,6 +8,7 @@ import { chooseKeys } from "../../shell/tls/keyChoice.ts";
 import { certificateIsFor, checkPeerName, reverseDnsLookup } from "../../shell/tls/peerName.ts";
 import { RevocationCheck } from "../../shell/tls/revocation/revocationCheck.ts";
 import { buildSecureContextOptions } from "../../shell/tls/secureContext.ts";
+import type { TlsRole, TlsSettings } from "../../shell/tls/tlsDefaults.ts";
 import { wallMs } from "../../node/realTime.ts";
 import type { Finding } from "./diagnosis.ts";
 
@@ -17,11 +18,22 @@ import type { Finding } from "./diagnosis.ts";
  */
 export async function certificateFinding({ tls, addresses }: EnsembleConfig): Promise<Finding | null> {
   if (tls === null || !tls.dials) return null;
-  const { settings } = tls;
-  const { keys, trusted } = buildSecureContextOptions(settings, readStoreFile);
-  const [entry] = chooseKeys(keys, { use: "client", nowMs: wallMs() });
-  const [own] = entry.chain;
   const hosts = addresses.map(({ host }) => host);
+  return (await checkRole(tls.settings, hosts, "client")) ?? checkRole(tls.settings, hosts, "server");
+}
+
+/** Checks the certificate of one role against the trust store of the opposite role. */
+async function checkRole(
+  settings: TlsSettings,
+  hosts: readonly string[],
+  role: TlsRole,
+): Promise<Finding | null> {
+  const nowMs = wallMs();
+  const { keys } = buildSecureContextOptions(settings, readStoreFile, nowMs, role);
+  const opposite = role === "client" ? "server" : "client";
+  const { trusted, trustStoreName } = buildSecureContextOptions(settings, readStoreFile, nowMs, opposite);
+  const [entry] = chooseKeys(keys, { use: role, nowMs });
+  const [own] = entry.chain;
   const { hostnameVerification, allowReverseDnsLookup } = settings;
   const refused = (cause: string, next: string): Finding => ({
     kind: "certificate",
@@ -30,12 +42,18 @@ export async function certificateFinding({ tls, addresses }: EnsembleConfig): Pr
     loss: "nothing; the other members refuse this one, so it finds no leader",
     next,
   });
-  if (!isMadeFor(own, "client") || !isMadeFor(own, "server"))
+  if (!isMadeFor(own, role) && settings.clientKeyStore !== undefined)
+    return refused(
+      `its certificate does not allow TLS ${role} authentication`,
+      `use a certificate whose extendedKeyUsage has ${role}Auth`,
+    );
+  if (!isMadeFor(own, role))
     return refused(
       "its certificate is not made for both sides of a connection, and a member is now one, now the other",
       "give it one whose extendedKeyUsage has serverAuth and clientAuth, or none",
     );
-  if (hostnameVerification && !(await isForOne(own, hosts, allowReverseDnsLookup)))
+  const checksName = hostnameVerification && (role === "server" || settings.clientHostnameVerification);
+  if (checksName && !(await isForOne(own, hosts, allowReverseDnsLookup)))
     return refused(
       `its certificate is for ${namesOf(own)}, and the other members reach this one as ${hosts.join(", ")}`,
       `give it one that names ${hosts.join(", ")} (subjectAltName); with ssl.quorum.hostnameVerification=false on all members, names do not count`,
@@ -54,7 +72,7 @@ export async function certificateFinding({ tls, addresses }: EnsembleConfig): Pr
   return {
     kind: "certificate",
     weight: "todo",
-    cause: `${entry.where}: its certificate is issued by ${oneLine(own.issuer)}, whom ssl.quorum.trustStore does not have`,
+    cause: `${entry.where}: its certificate is issued by ${oneLine(own.issuer)}, whom ssl.quorum.${trustStoreName} does not have`,
     loss: "nothing; if the other members have the same trust store, they refuse this one, and it finds no leader",
     next: "use one authority for all members, and put its certificate into the trust store of each",
   };

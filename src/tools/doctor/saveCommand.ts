@@ -1,7 +1,7 @@
 import { clientAddressOf, placeOf } from "../../shell/cli/status.ts";
 import { shellWord } from "../../shell/shellWord.ts";
 import type { ServerConfig } from "../../shell/config/serverConfig.ts";
-import type { StoreSettings } from "../../shell/tls/tlsDefaults.ts";
+import { selectStores, type StoreSettings, type TlsSettings } from "../../shell/tls/tlsDefaults.ts";
 
 /** For data whose zoo.cfg nobody has named. Port 8080 may be that of another server on the machine. */
 export const saveCommandUnknown =
@@ -31,13 +31,8 @@ export function saveCommand(config: ServerConfig): string {
 }
 
 /** Returns the options by which a tool trusts a server, and shows the server's own certificate. */
-function tlsWords({
-  trustStore,
-  keyStore,
-}: {
-  trustStore?: StoreSettings | undefined;
-  keyStore?: StoreSettings | undefined;
-}): string[] {
+function tlsWords(settings: TlsSettings): string[] {
+  const { trustStore, keyStore } = selectStores(settings, "client");
   return [
     "--tls -Dzookeeper.ssl.hostnameVerification=false",
     ...storeWords("trustStore", trustStore),
