@@ -1,9 +1,11 @@
 import { createHash } from "node:crypto";
-import { mkdir, mkdtemp, rm, writeFile } from "node:fs/promises";
+import { mkdir, mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
 import { once } from "node:events";
 import { createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { connect as connectTls } from "node:tls";
+import { fileURLToPath } from "node:url";
 import { expect } from "chai";
 import { runServer } from "../../src/shell/server/server.ts";
 import { loadConfig } from "../../src/shell/config/loadConfig.ts";
@@ -23,6 +25,23 @@ interface Place {
   readonly sid: number;
   readonly line: string;
   readonly clientPort: number;
+  /** Replaces the default settings for the client port. */
+  readonly clientKeys?: Keys;
+}
+
+const tlsKeys: Keys = {
+  "ssl.keyStore.location": fileURLToPath(new URL("../fixtures/tls/server.pem", import.meta.url)),
+  "ssl.clientAuth": "none",
+};
+
+/** Resolves to whether a TLS port answers `ruok`. */
+function answersOverTls(port: number): Promise<boolean> {
+  return new Promise((resolve) => {
+    const socket = connectTls({ port, host: "127.0.0.1", rejectUnauthorized: false });
+    socket.on("data", (data) => resolve(String(data) === "imok"));
+    socket.on("error", () => undefined).on("close", () => resolve(false));
+    socket.write("ruok");
+  });
 }
 
 /** Goes by a zoo.cfg, in which its server keeps the configurations that it learns of. */
@@ -86,8 +105,7 @@ describe("an ensemble that is reconfigured", function () {
       ...tickKeys(),
       reconfigEnabled: true,
       standaloneEnabled: false,
-      clientPort: place.clientPort,
-      clientPortAddress: "127.0.0.1",
+      ...(place.clientKeys ?? { clientPort: place.clientPort, clientPortAddress: "127.0.0.1" }),
       "4lw.commands.whitelist": "*",
       "DigestAuthenticationProvider.superDigest": superDigest,
       ...Object.fromEntries(known.map(({ line }) => line.split(/=(.*)/).slice(0, 2))),
@@ -292,6 +310,61 @@ describe("an ensemble that is reconfigured", function () {
     expect(await at.connect()).to.equal(true);
     at.close();
     await connected.create("/still-here");
+  });
+
+  it("opens, moves and closes client ports as a server line with a secure port changes", async () => {
+    const places = [await placeOf(1), { ...(await placeOf(2)), clientKeys: tlsKeys }];
+    const first = await start(places[0], [places[0]]);
+    const second = await start(places[1], places);
+    const { line, clientPort } = places[1];
+    await change(first, { joining: line });
+    const [securePort, otherPort] = await freePorts(2);
+    const reconfigureTo = async (joining: string, ...messages: RegExp[]): Promise<void> => {
+      const logged = messages.map((message) => second.says(message));
+      await change(first, { joining });
+      await Promise.all(logged);
+      expect(await configOf(first.port)).to.include(`${joining}\n`);
+    };
+
+    await reconfigureTo(`${line};127.0.0.1:${securePort}`, /^TLS clients are served on/);
+    expect(await answersOverTls(securePort)).to.equal(true);
+
+    const plain = await RawClient.open(clientPort);
+    expect(await plain.connect()).to.equal(true);
+    const tlsOnly = line.replace(/;.*/, `;;127.0.0.1:${otherPort}`);
+    await reconfigureTo(tlsOnly, /^TLS clients are served on/, /^the plaintext client port is closed/);
+    expect(await plain.nextFrame(), "the plaintext connection is closed").to.equal(null);
+    expect([await answersOverTls(securePort), await answersOverTls(otherPort)]).to.deep.equal([false, true]);
+    expect(await RawClient.open(clientPort).catch(() => "refused")).to.equal("refused");
+
+    await second.stop();
+    await startAgain(second);
+    expect(await answersOverTls(otherPort), "after a restart").to.equal(true);
+
+    await reconfigureTo(line, /^clients are served on/, /^the secure client port is closed/);
+    expect(await answersOverTls(otherPort)).to.equal(false);
+    expect(await word(clientPort, "ruok")).to.equal("imok");
+  });
+
+  it("keeps the secure port of zoo.cfg until a server line names one", async () => {
+    const [securePort, plainPort] = await freePorts(2);
+    const clientKeys = { ...tlsKeys, secureClientPort: securePort, secureClientPortAddress: "127.0.0.1" };
+    const places = [await placeOf(1), { ...(await placeOf(2)), clientKeys }];
+    const first = await start(places[0], [places[0]]);
+    const second = await start(places[1], places);
+    await change(first, { joining: places[1].line });
+    const line = places[1].line.replace(/\d+$/, String(plainPort));
+    const moved = second.says(/^clients are served on/);
+    await change(first, { joining: line });
+    await moved;
+    expect(await answersOverTls(securePort)).to.equal(true);
+    const configFile = join(second.folder, "zoo.cfg");
+    expect(await readFile(configFile, "utf8")).to.include("secureClientPort=");
+
+    await change(first, { joining: `${line};127.0.0.1:${securePort}` });
+    // A quorum of two includes the second server, which handles this write after the reconfiguration.
+    await (await client(first)).create("/after");
+    expect(await readFile(configFile, "utf8")).not.to.include("secureClientPort");
   });
 
   it("takes another host on the same client port at once, and closes the old one", async () => {

@@ -21,13 +21,19 @@ export interface QuorumServer {
   readonly isParticipant: boolean;
   /** Null if only the server's own config file has the address. */
   readonly clientAddress: ClientAddress | null;
+  /** The TLS port, if the line names it. Only ZooKeeper 3.10 and later can read such a line. */
+  readonly secureClientAddress?: ClientAddress;
 }
 
-const shape = "host:quorumPort:electionPort[:participant|:observer][;[clientHost:]clientPort]";
+/** The client addresses of a line server.N. */
+export type ClientAddresses = Pick<QuorumServer, "clientAddress" | "secureClientAddress">;
+
+const shape =
+  "host:quorumPort:electionPort[:participant|:observer][;[clientHost:]clientPort][;[clientHost:]secureClientPort]";
 const portMax = 65535;
 
 /**
- * Reads the value of a line server.N (QuorumPeer.QuorumServer of Apache 3.9.6). `|` separates several
+ * Reads the value of a line server.N (QuorumPeer.QuorumServer of Apache 3.10.0). `|` separates several
  * addresses, and an IPv6 host stands in brackets. Throws a ZabraError.
  */
 export function parseQuorumServer(sid: bigint, text: string): QuorumServer {
@@ -37,8 +43,9 @@ export function parseQuorumServer(sid: bigint, text: string): QuorumServer {
       key: `server.${sid}`,
     });
   };
-  const [servers, client, ...more] = javaSplit(text, ";");
-  if (more.length > 0) return fail("more than one ';'");
+  const [servers, client = "", secureClient, ...more] = javaSplit(text, ";");
+  // DIFFERS: ZooKeeper 3.10 accepts further parts, and then silently ignores the secure address.
+  if (more.length > 0) return fail("more than two ';'");
   const addresses: ServerAddress[] = [];
   let role: boolean | null = null;
   for (const address of javaSplit(servers ?? "", "|")) {
@@ -55,16 +62,25 @@ export function parseQuorumServer(sid: bigint, text: string): QuorumServer {
     role = isParticipant;
   }
   if (addresses.length === 0) return fail("no address");
-  const clientAddress = client === undefined ? null : clientOf(client, fail);
-  return { sid, addresses: sortedByHost(addresses), isParticipant: role ?? true, clientAddress };
+  return {
+    sid,
+    addresses: sortedByHost(addresses),
+    isParticipant: role ?? true,
+    clientAddress: client === "" ? null : clientOf(client, fail),
+    ...(secureClient === undefined ? {} : { secureClientAddress: clientOf(secureClient, fail) }),
+  };
 }
 
 /** Returns the text that Apache writes after `server.N=`. */
-export function quorumServerText({ addresses, isParticipant, clientAddress }: QuorumServer): string {
+export function quorumServerText(server: QuorumServer): string {
+  const { addresses, isParticipant, clientAddress, secureClientAddress } = server;
   const places = addresses.map(
     ({ host, quorumPort, electionPort }) => `${delimited(host)}:${quorumPort}:${electionPort}`,
   );
-  const client = clientAddress === null ? "" : `;${delimited(clientAddress.host)}:${clientAddress.port}`;
+  const client = [clientAddress, secureClientAddress]
+    .map((address) => (address ? `;${delimited(address.host)}:${address.port}` : ";"))
+    .join("")
+    .replace(/;+$/, "");
   return `${places.join("|")}:${isParticipant ? "participant" : "observer"}${client}`;
 }
 
@@ -84,12 +100,13 @@ export function sharedAddress(one: QuorumServer, other: QuorumServer): string | 
   return placesOf(one).find((place) => taken.has(place)) ?? null;
 }
 
-function placesOf({ addresses, clientAddress }: QuorumServer): string[] {
+function placesOf({ addresses, clientAddress, secureClientAddress }: QuorumServer): string[] {
   const places = addresses.flatMap(({ host, quorumPort, electionPort }) => [
     { host, port: quorumPort },
     { host, port: electionPort },
   ]);
   if (clientAddress !== null) places.push(clientAddress);
+  if (secureClientAddress !== undefined) places.push(secureClientAddress);
   return places
     .filter(({ host }) => !isEverywhere(host))
     .map(({ host, port }) => `${delimited(host)}:${port}`);

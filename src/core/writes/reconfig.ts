@@ -93,7 +93,8 @@ function changed(
     const number = parts[0].slice(parts[0].lastIndexOf(".") + 1);
     if (!/^[+-]?\d+$/.test(number)) return ErrorCode.MARSHALLINGERROR;
     const server = parseQuorumServer(BigInt(number.replace("+", "")), parts[1]);
-    if (server.clientAddress === null) return ErrorCode.BADARGUMENTS;
+    if (server.clientAddress === null && server.secureClientAddress === undefined)
+      return ErrorCode.BADARGUMENTS;
     for (const other of servers.values())
       if (other.sid !== server.sid && sharedAddress(server, other) !== null) return ErrorCode.BADARGUMENTS;
     servers.delete(server.sid);

@@ -33,16 +33,15 @@ export function portClaims(config: ServerConfig): readonly PortClaim[] {
 export function clientClaims(config: ServerConfig): readonly PortClaim[] {
   const { clientAddress, secureClientAddress } = config.network;
   const claims: PortClaim[] = [];
-  if (clientAddress !== null) {
-    const setting = settingOf(config, "clientPort");
-    const isOfLine = config.source.effective.get("clientPort")?.origin.startsWith("server.") === true;
-    const hostSetting = isOfLine ? setting : settingOf(config, "clientPortAddress");
-    claims.push({ kind: "plain", ...clientAddress, setting, hostSetting });
-  }
-  if (secureClientAddress !== null) {
-    const hostSetting = settingOf(config, "secureClientPortAddress");
-    const setting = settingOf(config, "secureClientPort");
-    claims.push({ kind: "tls", ...secureClientAddress, setting, hostSetting });
+  for (const [kind, portKey, address] of [
+    ["plain", "clientPort", clientAddress],
+    ["tls", "secureClientPort", secureClientAddress],
+  ] as const) {
+    if (address === null) continue;
+    const setting = settingOf(config, portKey);
+    const isOfLine = config.source.effective.get(portKey)?.origin.startsWith("server.") === true;
+    const hostSetting = isOfLine ? setting : settingOf(config, `${portKey}Address`);
+    claims.push({ kind, ...address, setting, hostSetting });
   }
   return claims;
 }

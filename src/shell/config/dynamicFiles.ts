@@ -2,6 +2,7 @@ import { closeSync, fsyncSync, openSync, readFileSync, renameSync, rmSync } from
 import { dirname, resolve } from "node:path";
 import type { ConfigFiles } from "../../core/peer/storedConfigs.ts";
 import { QuorumConfig } from "../../core/quorum/quorumConfig.ts";
+import type { QuorumServer } from "../../core/quorum/quorumServer.ts";
 import { ZabraError } from "../../core/zabraError.ts";
 import type { Log } from "../log/log.ts";
 import { inPropertiesOrder } from "../../core/java/propertiesOrder.ts";
@@ -71,8 +72,7 @@ export class DynamicFiles implements ConfigFiles {
     };
     this.#save(
       (configFile) => {
-        const clientIsDynamic = (own?.clientAddress ?? null) !== null;
-        const text = pointingTo(configFile, save(configFile), clientIsDynamic, this.#rewritten);
+        const text = pointingTo(configFile, save(configFile), own, this.#rewritten);
         this.#replace(configFile, text);
       },
       (base, configFile, dataDir) => {
@@ -152,12 +152,12 @@ export function backUpConfig(configFile: string, log: Pick<Log, "warn">): void {
 function pointingTo(
   configFile: string,
   dynamicFile: string,
-  clientIsDynamic: boolean,
+  own: QuorumServer | undefined,
   rewritten: ReadonlyMap<string, string>,
 ): string {
-  const moved = clientIsDynamic
-    ? /^(server\.|group|weight|dynamicConfigFile|peerType|clientPort)/
-    : /^(server\.|group|weight|dynamicConfigFile|peerType)/;
+  const moved = ["server.", "group", "weight", "dynamicConfigFile", "peerType"];
+  if (own?.clientAddress) moved.push("clientPort");
+  if (own?.secureClientAddress) moved.push("secureClientPort");
   const valueByKey = new Map([
     ...parseJavaProperties(plainLines(readTextFile(configFile)).text).map(
       ({ key, rawValue }) => [trimBlanks(key), trimBlanks(rawValue)] as const,
@@ -165,7 +165,7 @@ function pointingTo(
     ...rewritten,
   ]);
   const lines = inPropertiesOrder(valueByKey.keys())
-    .filter((key) => !moved.test(key))
+    .filter((key) => !moved.some((prefix) => key.startsWith(prefix)))
     .map((key) => `${key}=${valueByKey.get(key)}\n`);
   return `${lines.join("")}dynamicConfigFile=${escapedPath(dynamicFile)}\n`;
 }

@@ -19,6 +19,8 @@ export interface Membership {
   readonly myid: bigint | null;
   /** Client part of this server's own line. */
   readonly clientAddress: ListenAddress | null;
+  /** Secure client part of this server's own line. */
+  readonly secureClientAddress: ListenAddress | null;
   /** Null for a standalone server. */
   readonly ensemble: EnsembleConfig | null;
   /** Whether a list in dataDir replaces the one of zoo.cfg, which then may have an older clientPort, too. */
@@ -29,6 +31,7 @@ interface ServerLine {
   readonly sid: bigint;
   readonly observer: boolean;
   readonly clientAddress: ListenAddress | null;
+  readonly secureClientAddress: ListenAddress | null;
 }
 
 /**
@@ -63,7 +66,8 @@ export function readMembership(
   const myid = dataDir === null ? member : readMyid(settings, dataDir, isEnsemble);
   const own = outside === null ? lines.find(({ sid }) => sid === myid) : parseServerLine(outside);
   const clientAddress = own?.clientAddress ?? null;
-  if (!isEnsemble) return { myid, clientAddress, ensemble: null, isReplaced };
+  const secureClientAddress = own?.secureClientAddress ?? null;
+  if (!isEnsemble) return { myid, clientAddress, secureClientAddress, ensemble: null, isReplaced };
   if (dataDir === null && member === null)
     throw new ZabraError(
       `${origin}: several servers need a disk, so that a restart does not forget their votes`,
@@ -79,6 +83,7 @@ export function readMembership(
   return {
     myid,
     clientAddress,
+    secureClientAddress,
     ensemble: buildEnsemble(settings, myid, entries, files, outside),
     isReplaced,
   };
@@ -268,7 +273,8 @@ function warnOfEmptyHosts(settings: Settings, { key, value, origin }: ConfigEntr
   );
 }
 
-const FORM = "it must be host:port:electionPort[:participant|observer][;[host:]clientPort]";
+const FORM =
+  "it must be host:port:electionPort[:participant|observer][;[host:]clientPort][;[host:]secureClientPort]";
 
 function parseServerLine({ key, value, origin }: ConfigEntry): ServerLine {
   const sid = key.slice("server.".length);
@@ -276,11 +282,14 @@ function parseServerLine({ key, value, origin }: ConfigEntry): ServerLine {
     throw new ZabraError(`${origin}: ${key}=${value}: the name must end in the number of a server`);
   try {
     const server = parseQuorumServer(BigInt(sid.replace("+", "")), value);
-    const client = server.clientAddress;
+    const [clientAddress, secureClientAddress] = [server.clientAddress, server.secureClientAddress].map(
+      (address) => (address ? { host: listenHost(address.host), port: address.port } : null),
+    );
     return {
       sid: server.sid,
       observer: !server.isParticipant,
-      clientAddress: client === null ? null : { host: listenHost(client.host), port: client.port },
+      clientAddress,
+      secureClientAddress,
     };
   } catch (error) {
     if (error instanceof ZabraError)

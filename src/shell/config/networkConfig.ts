@@ -23,8 +23,8 @@ export interface NetworkConfig {
 }
 
 export function buildNetwork(settings: Settings, membership: Membership): NetworkConfig {
-  const clientAddress = clientListenAddress(settings, membership);
-  const secureClientAddress = listenAddress(settings, "secureClientPort", "secureClientPortAddress");
+  const clientAddress = clientListenAddress(settings, membership, "clientPort");
+  const secureClientAddress = clientListenAddress(settings, membership, "secureClientPort");
   if (clientAddress === null && secureClientAddress === null) {
     const cause = lineOfOthers(settings, membership) ?? missingKey("clientPort", settings, null);
     if (membership.ensemble === null)
@@ -62,24 +62,30 @@ function lineOfOthers({ byName }: Settings, { myid, ensemble }: Membership): str
 }
 
 /**
- * Returns the address for clients. If this server's own line server.N has a client part, that part must agree
- * with clientPort, or replaces a missing one (`setupClientPort`).
+ * Returns the address of a client port. If this server's own line server.N names the port, the line must
+ * agree with the setting, or replaces a missing one (`setupClientPort`, `setupSecureClientPort`).
  */
-function clientListenAddress(settings: Settings, membership: Membership): ListenAddress | null {
-  const written = listenAddress(settings, "clientPort", "clientPortAddress");
-  const ofLine = membership.clientAddress;
+function clientListenAddress(
+  settings: Settings,
+  membership: Membership,
+  portKey: "clientPort" | "secureClientPort",
+): ListenAddress | null {
+  const isSecure = portKey === "secureClientPort";
+  const hostKey = isSecure ? "secureClientPortAddress" : "clientPortAddress";
+  const written = listenAddress(settings, portKey, hostKey);
+  const ofLine = isSecure ? membership.secureClientAddress : membership.clientAddress;
   if (ofLine === null) return written;
   const contradicts =
     written !== null && (written.port !== ofLine.port || areOtherHosts(written.host, ofLine.host));
   if (contradicts && !membership.isReplaced) {
     throw settings.refusal(
-      "clientPort",
-      `differs from the client part of server.${membership.myid}`,
+      portKey,
+      `differs from the ${isSecure ? "secure " : ""}client part of server.${membership.myid}`,
       "make them equal",
     );
   }
-  settings.note("clientPort", String(ofLine.port), `server.${membership.myid}`);
-  settings.note("clientPortAddress", ofLine.host ?? "0.0.0.0", `server.${membership.myid}`);
+  settings.note(portKey, String(ofLine.port), `server.${membership.myid}`);
+  settings.note(hostKey, ofLine.host ?? "0.0.0.0", `server.${membership.myid}`);
   return ofLine;
 }
 

@@ -115,6 +115,9 @@ export interface BuildInput {
 export function buildServerConfig(settings: Settings, input: BuildInput): ServerConfig {
   const network = buildNetwork(settings, input.membership);
   const admin = buildAdmin(settings, input.source.file !== null);
+  // A reconfiguration may open a secure client port while the server runs.
+  const mayOpenTls =
+    settings.boolean("reconfigEnabled") && (settings.find("ssl.keyStore.location")?.value ?? "") !== "";
   return {
     source: { ...input.source, effective: settings.effective() },
     network,
@@ -130,7 +133,7 @@ export function buildServerConfig(settings: Settings, input: BuildInput): Server
     },
     auth: buildAuth(settings, {
       secureClientPort: network.secureClientAddress !== null,
-      others: network.portUnification || admin?.tls?.settings.clientAuth === "NEED",
+      others: network.portUnification || mayOpenTls || admin?.tls?.settings.clientAuth === "NEED",
     }),
     sasl: buildSasl(settings),
     tls: buildClientTls(settings, network.secureClientAddress !== null || network.portUnification),

@@ -78,8 +78,10 @@ function membersOf(
   });
 }
 
-function clientPlace({ clientAddress, addresses: [{ host }] }: QuorumServer): string | null {
-  if (clientAddress === null) return null;
+function clientPlace(server: QuorumServer): string | null {
+  const [{ host }] = server.addresses;
+  const clientAddress = server.clientAddress ?? server.secureClientAddress;
+  if (clientAddress === undefined) return null;
   return `${isWildcard(clientAddress.host) ? host : clientAddress.host}:${clientAddress.port}`;
 }
 

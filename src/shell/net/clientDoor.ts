@@ -1,13 +1,11 @@
 import { formatHex } from "../../../protocol/longs.ts";
 import type { GssStep } from "../../core/auth/sasl/gssStep.ts";
-import type { ClientAddress } from "../../core/quorum/quorumServer.ts";
+import type { ClientAddresses } from "../../core/quorum/quorumServer.ts";
 import type { Report } from "../../core/report.ts";
 import type { ClientConnection } from "../../core/server/clients/clientConnection.ts";
 import type { Effects } from "../../core/server/effects.ts";
 import type { ZooKeeperServer } from "../../core/server/zooKeeperServer.ts";
 import { TraceMask } from "../../core/stats/traceMask.ts";
-import { listenHost } from "../config/listenAddress.ts";
-import type { ListenAddress } from "../config/serverConfig.ts";
 import type { OperatorsView } from "../views/operatorsView.ts";
 import { FourLetterWords } from "../fourLetter/fourLetterWords.ts";
 import type { KerberosLogins } from "../kerberos/kerberosLogins.ts";
@@ -15,8 +13,8 @@ import { clearTimeout, setTimeout } from "../../node/realTime.ts";
 import type { ServerContext } from "../running/serverContext.ts";
 import type { ZabraError } from "../../core/zabraError.ts";
 import type { AcceptedClient } from "./acceptedClient.ts";
-import { ClientMove } from "./clientMove.ts";
-import { ClientPorts } from "./clientPorts.ts";
+import type { ClientPortChanges } from "./clientPortChanges.ts";
+import { ClientPorts, type ClientPortKind } from "./clientPorts.ts";
 import { ClientService } from "./clientService.ts";
 import { ClientSocket } from "./clientSocket.ts";
 import { ClientTurns, TurnOutput } from "./clientTurns.ts";
@@ -45,7 +43,7 @@ export class ClientDoor implements Effects {
   /** Makes the calls of clients' logins by Kerberos. Null if they do not log in by it. */
   kerberos: KerberosLogins | null = null;
   /** Null before the first reconfiguration. */
-  #move: ClientMove | null = null;
+  #portChanges: Promise<ClientPortChanges> | null = null;
 
   /** @param through Returns what stands for an accepted client; see `TestSeams`. */
   constructor(
@@ -94,38 +92,27 @@ export class ClientDoor implements Effects {
     return this.#ports.listen();
   }
 
-  /** Moves the client port, as a reconfiguration requests. Existing connections stay. */
-  addressIs({ host, port }: ClientAddress): void {
-    const { clientAddress } = this.#context.config.network;
-    if (clientAddress === null) return;
-    this.#move ??= this.#makeMove(clientAddress);
-    this.#move.to({ host: listenHost(host), port });
+  /** Opens, moves or closes the client ports, as a reconfiguration requests. */
+  addressIs(addresses: ClientAddresses): void {
+    this.#portChanges ??= import("./clientPortChanges.ts").then(
+      ({ ClientPortChanges }) =>
+        new ClientPortChanges(this.#context, this.#ports, (kind) => this.#disconnect(kind)),
+    );
+    this.#portChanges
+      .then((changes) => changes.apply(addresses))
+      .catch((error: unknown) => this.#context.log.error({ err: error }, "cannot change the client ports"));
   }
 
-  #makeMove({ host, port }: ListenAddress): ClientMove {
-    const { log } = this.#context;
-    const bound = port === 0 ? this.address.port : port;
-    return new ClientMove(
-      { host, port: bound },
-      {
-        move: (address) => this.#ports.move(address),
-        moved: () =>
-          log.info({ ...this.address }, `clients are served on ${addressText(this.address)} from now on`),
-        failed: ({ host, port: wanted }, error) => log.error({ err: error }, this.#stayText(host, wanted)),
-      },
-    );
+  #stopPortChanges(): void {
+    this.#portChanges?.then((changes) => changes.stop()).catch(() => undefined);
   }
 
-  #stayText(host: string | null, port: number): string {
-    const { address } = this;
-    const consequence =
-      address.port === -1
-        ? "no client can connect until then"
-        : `clients are still served on ${addressText(address)}, which stays open`;
-    return (
-      `cannot listen on ${host ?? "all addresses"}, port ${port}, which a reconfiguration names; ${consequence}. It is ` +
-      "tried again each minute: free that port, or name another address in a reconfiguration"
-    );
+  /** Closes the connections of one port. Their sessions continue. */
+  #disconnect(kind: ClientPortKind): void {
+    this.#context.clock.enter();
+    for (const { connection } of Array.from(this.#sockets))
+      if ((connection.origin.onSecurePort === true) === (kind === "tls"))
+        this.#service?.close(connection, "a reconfiguration removed the client port");
   }
 
   /** Serves clients in a new role. */
@@ -234,7 +221,7 @@ export class ClientDoor implements Effects {
 
   /** Closes the ports. Existing connections stay. */
   stopAccepting(): Promise<void> {
-    this.#move?.stop();
+    this.#stopPortChanges();
     return this.#ports.stopAccepting();
   }
 
@@ -265,7 +252,7 @@ export class ClientDoor implements Effects {
 
   /** Closes all connections at once, without sending anything more. */
   cutOff(): Promise<void> {
-    this.#move?.stop();
+    this.#stopPortChanges();
     this.#destroyAll();
     return this.#ports.close();
   }

@@ -6,8 +6,8 @@ const retryMsDefault = 60_000;
 
 /** Actions and events of a move of the client port. */
 export interface ClientMoveHost {
-  /** Binds the new address. Rejects if that fails; the old address then stays in use. */
-  move(address: ListenAddress): Promise<void>;
+  /** Binds the new address, or closes the port for null. Rejects if binding fails; the old address stays. */
+  move(address: ListenAddress | null): Promise<void>;
   /** Called when clients are served at the new address. */
   moved(): void;
   /** Called after each failed try. */
@@ -22,21 +22,21 @@ export interface ClientMoveHost {
 export class ClientMove {
   readonly #host: ClientMoveHost;
   readonly #retryMs: number;
-  /** Address that the port is bound to, as requested. */
-  #current: ListenAddress;
-  #wanted: ListenAddress;
+  /** Address that the port is bound to, as requested. Null while it is closed. */
+  #current: ListenAddress | null;
+  #wanted: ListenAddress | null;
   #isMoving = false;
   #timer: NodeJS.Timeout | null = null;
   #isOver = false;
 
-  constructor(current: ListenAddress, host: ClientMoveHost, retryMs = retryMsDefault) {
+  constructor(current: ListenAddress | null, host: ClientMoveHost, retryMs = retryMsDefault) {
     this.#current = current;
     this.#wanted = current;
     this.#host = host;
     this.#retryMs = retryMs;
   }
 
-  to(address: ListenAddress): void {
+  to(address: ListenAddress | null): void {
     this.#wanted = address;
     void this.#go();
   }
@@ -58,7 +58,7 @@ export class ClientMove {
         if (!this.#isOver) this.#host.moved();
       } catch (error) {
         if (this.#isOver || this.#wanted !== address) continue;
-        this.#host.failed(address, error);
+        if (address !== null) this.#host.failed(address, error);
         this.#timer = setTimeout(() => void this.#go(), this.#retryMs);
         this.#timer.unref();
         break;
@@ -73,6 +73,6 @@ export class ClientMove {
   }
 }
 
-function isSame(one: ListenAddress, other: ListenAddress): boolean {
-  return one.host === other.host && one.port === other.port;
+function isSame(one: ListenAddress | null, other: ListenAddress | null): boolean {
+  return one?.host === other?.host && one?.port === other?.port;
 }

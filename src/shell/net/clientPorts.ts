@@ -1,4 +1,4 @@
-import { createServer, type Socket } from "node:net";
+import { createServer, type AddressInfo, type Socket } from "node:net";
 import { LineLimit } from "../../core/logLineLimit.ts";
 import { friendlyOrigin } from "../config/defaultsWithoutFile.ts";
 import { clientClaims } from "../config/configuredPorts.ts";
@@ -23,17 +23,17 @@ import type { ZabraError } from "../../core/zabraError.ts";
  */
 const backlogDefault = 65_535;
 
+export type ClientPortKind = "plain" | "tls";
+
 /** The ports for clients: plain, TLS or both on one port. Clients are served after `open`. */
 export class ClientPorts {
   readonly #config: ServerConfig;
   readonly #log: Log;
   readonly #onAccept: (accepted: AcceptedClient) => void;
   readonly #onTlsFailed: (error: ZabraError) => void;
-  #plain: PortListener | null = null;
-  #onPlain: ((socket: Socket) => void) | null = null;
-  /** Address that the plain port is bound to, as requested. */
-  #plainAddress: ListenAddress = { host: null, port: 0 };
-  #secure: PortListener | null = null;
+  readonly #listeners: Partial<Record<ClientPortKind, PortListener>> = {};
+  /** Addresses that the ports are bound to, as requested. */
+  readonly #requested: Record<ClientPortKind, ListenAddress | null> = { plain: null, tls: null };
   #tls: TlsAcceptor | null = null;
   #stores: StoreKeeper | null = null;
   readonly #earlyHost: EarlyHost;
@@ -73,8 +73,8 @@ export class ClientPorts {
   }
 
   get address(): { readonly host: string; readonly port: number; readonly securePort: number } {
-    const plain = this.#plain?.address;
-    const secure = this.#secure?.address;
+    const plain = this.boundAddress("plain");
+    const secure = this.boundAddress("tls");
     return {
       host: (plain ?? secure)?.address ?? "",
       port: plain?.port ?? -1,
@@ -82,71 +82,71 @@ export class ClientPorts {
     };
   }
 
+  /** Undefined if the port is closed. */
+  boundAddress(kind: ClientPortKind): AddressInfo | undefined {
+    return this.#listeners[kind]?.address ?? undefined;
+  }
+
+  requestedAddress(kind: ClientPortKind): ListenAddress | null {
+    return this.#requested[kind];
+  }
+
   /**
    * Binds the configured ports. Rejects if a port is taken. Throws ZabraError if two settings ask for the
    * same port, or if a key store is unusable.
    */
   async listen(): Promise<void> {
-    const { network } = this.#config;
     for (const warning of await checkPortClashes(this.#config)) this.#log.warn(warning.text);
-    const [plain, secure] = ["plain", "tls"].map((kind) =>
-      clientClaims(this.#config).find((claim) => claim.kind === kind),
-    );
     if (needsTls(this.#config)) await this.#setUpTls();
-    if (plain !== undefined) {
-      const unified = network.portUnification ? this.#tls : null;
-      this.#onPlain = (socket) => {
-        if (unified === null) this.#ready(socket, { socket, secure: false, chain: [], identities: [] });
-        else this.#handshake(socket, (done) => unified.acceptUnified(socket, done.ready, done.failed));
-      };
-      this.#plain = await this.#bind(plain, this.#onPlain);
-      this.#plainAddress = { host: plain.host, port: this.address.port };
+    for (const claim of clientClaims(this.#config))
+      await this.#listenOn(claim.kind === "tls" ? "tls" : "plain", claim);
+  }
+
+  /**
+   * Opens a port, moves it to another address, or closes it for null. Existing connections stay. Rejects if
+   * the new address cannot be bound; the old one then stays in use. If both addresses overlap, for example
+   * because one stands for all addresses, the old one has to be closed first.
+   */
+  async move(kind: ClientPortKind, address: ListenAddress | null): Promise<void> {
+    const listener = this.#listeners[kind];
+    const before = this.#requested[kind];
+    if (address === null) {
+      this.#requested[kind] = null;
+      delete this.#listeners[kind];
+      return void listener?.close();
     }
-    const tls = this.#tls;
-    if (secure !== undefined && tls !== null) {
-      this.#secure = await this.#bind(secure, (socket) => {
-        if (!this.#open && network.earlyDropSecureConnectionHandshakes) {
-          this.#earlyHost.refused();
-          return void socket.destroy();
-        }
-        this.#handshake(socket, (done) => tls.acceptTls(socket, done.ready, done.failed), true);
+    if (kind === "tls" && this.#tls === null) await this.#setUpTls();
+    try {
+      await this.#listenOn(kind, moved(address));
+      void listener?.close();
+    } catch (error) {
+      const overlaps = address.port === before?.port && systemCode(error) === "EADDRINUSE";
+      if (before === null || (this.boundAddress(kind) !== undefined && !overlaps)) throw error;
+      void listener?.close();
+      await this.#listenOn(kind, moved(address)).catch(async (second: unknown) => {
+        await this.#listenOn(kind, moved(before));
+        throw second;
       });
     }
   }
 
-  /**
-   * Moves the plain port to another address. Existing connections stay. Rejects if the new address cannot be
-   * bound; the old one then stays in use. If both addresses overlap, for example because one stands for all
-   * addresses, the old one has to be closed first.
-   */
-  async move(address: ListenAddress): Promise<void> {
-    const before = this.#plain;
-    const onSocket = this.#onPlain;
-    if (before === null || onSocket === null) return;
-    const isOpen = this.address.port !== -1;
-    try {
-      this.#plain = await this.#bind(moved(address), onSocket);
-      void before.close();
-    } catch (error) {
-      const isInUse = systemCode(error) === "EADDRINUSE";
-      if (isOpen && (address.port !== this.#plainAddress.port || !isInUse)) throw error;
-      void before.close();
-      await this.#bindOneOf(address, this.#plainAddress, onSocket);
-    }
-    this.#plainAddress = address;
+  async #listenOn(kind: ClientPortKind, wanted: WantedPort): Promise<void> {
+    this.#listeners[kind] = await this.#bind(wanted, (socket) => this.#onSocket(kind, socket));
+    this.#requested[kind] = { host: wanted.host, port: this.boundAddress(kind)?.port ?? wanted.port };
   }
 
-  /** Binds `address`, or `before` if that fails. Then rejects with the error of the first. */
-  async #bindOneOf(
-    address: ListenAddress,
-    before: ListenAddress,
-    onSocket: (socket: Socket) => void,
-  ): Promise<void> {
-    try {
-      this.#plain = await this.#bind(moved(address), onSocket);
-    } catch (error) {
-      this.#plain = await this.#bind(moved(before), onSocket);
-      throw error;
+  #onSocket(kind: ClientPortKind, socket: Socket): void {
+    const { portUnification, earlyDropSecureConnectionHandshakes } = this.#config.network;
+    const tls = this.#tls;
+    if (kind === "plain") {
+      if (tls === null || !portUnification)
+        this.#ready(socket, { socket, secure: false, chain: [], identities: [] });
+      else this.#handshake(socket, (done) => tls.acceptUnified(socket, done.ready, done.failed));
+    } else if (tls === null || (!this.#open && earlyDropSecureConnectionHandshakes)) {
+      this.#earlyHost.refused();
+      socket.destroy();
+    } else {
+      this.#handshake(socket, (done) => tls.acceptTls(socket, done.ready, done.failed), true);
     }
   }
 
@@ -170,8 +170,7 @@ export class ClientPorts {
     this.#open = false;
     this.#isOver = true;
     // Closing a server waits for its connections, which are closed later. So nothing waits for it here.
-    void this.#plain?.close();
-    void this.#secure?.close();
+    for (const listener of Object.values(this.#listeners)) void listener.close();
     await Promise.resolve();
   }
 
@@ -181,7 +180,7 @@ export class ClientPorts {
     this.#tls?.close();
     for (const socket of this.#handshaking) socket.destroy();
     for (const early of Array.from(this.#early)) early.end();
-    await Promise.all([this.#plain?.close(), this.#secure?.close()]);
+    await Promise.all(Object.values(this.#listeners).map((listener) => listener.close()));
   }
 
   async #setUpTls(): Promise<void> {
@@ -191,6 +190,7 @@ export class ClientPorts {
       import("../tls/tlsAcceptor.ts"),
       import("../tls/certReload.ts"),
     ]);
+    if (this.#isOver) return;
     for (const warning of server.warnings) this.#log.warn(warning.text);
     const acceptor = new TlsAcceptor({
       server,

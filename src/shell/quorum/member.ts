@@ -170,7 +170,7 @@ export class Member implements MemberInputs, ElectionNetwork, ElectionConnection
     const own = config.servers.get(this.#options.ensemble.sid);
     if (own !== undefined) this.addresses = own.addresses;
     this.#election.restart(electionAddresses(this.addresses));
-    if (own !== undefined && own.clientAddress !== null) this.#host.clientAddressIs(own.clientAddress);
+    if (own !== undefined) this.#host.clientAddressIs(own);
   }
 
   // ---- roles -------------------------------------------------------------------------------------------

@@ -1,7 +1,7 @@
 import type { Clock } from "../../core/clock.ts";
 import type { RoleDoor } from "../../core/peer/peerPorts.ts";
 import type { QuorumPeer } from "../../core/peer/quorumPeer.ts";
-import type { ClientAddress, ServerAddress } from "../../core/quorum/quorumServer.ts";
+import type { ClientAddresses, ServerAddress } from "../../core/quorum/quorumServer.ts";
 import type { ServerMetrics } from "../../core/stats/serverMetrics.ts";
 import type { EnsembleConfig } from "../config/serverConfig.ts";
 import type { FileReserve } from "../limits/fileReserve.ts";
@@ -23,8 +23,8 @@ export interface MemberHost extends RoleDoor {
   requestTurn(): void;
   /** Runs a function. A bug in it ends this server, but not the process. */
   guarded(run: () => void): void;
-  /** Called when a reconfiguration changes the address for clients. */
-  clientAddressIs(address: ClientAddress): void;
+  /** Called when a reconfiguration may change the addresses for clients. */
+  clientAddressIs(addresses: ClientAddresses): void;
   /** Called when the disk has failed, or its data is unusable. */
   diskFailed(error: unknown): void;
   /** Restores a snapshot that a learner passes on. */

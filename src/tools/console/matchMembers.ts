@@ -30,34 +30,43 @@ export async function matchMembers(
   named: readonly ServerAddress[],
   members: readonly QuorumServer[],
 ): Promise<Target[]> {
+  const [plain, secure] = await Promise.all(
+    [false, true].map((isSecure) => matchAddresses(named, members, isSecure)),
+  );
+  // The named ports tell whether the user connects with TLS.
+  return (secure.exactCount > plain.exactCount ? secure : plain).targets;
+}
+
+async function matchAddresses(
+  named: readonly ServerAddress[],
+  members: readonly QuorumServer[],
+  isSecure: boolean,
+): Promise<{ targets: Target[]; exactCount: number }> {
   const places = await Promise.all(
-    members.map(async (member) => ({
-      member,
-      ips: await ipsOf(hostOf(member)),
-      port: member.clientAddress?.port,
-    })),
+    members.map(async (member) => {
+      const address = isSecure ? member.secureClientAddress : member.clientAddress;
+      const host = !address || isWildcard(address.host) ? member.addresses[0].host : address.host;
+      return { member, host, ips: await ipsOf(host), port: address?.port };
+    }),
   );
   const found = await Promise.all(
     named.map(async (server) => {
       const ips = await ipsOf(server.host);
       const here = places.filter((place) => place.ips.some((ip) => ips.includes(ip)));
-      // A line need not have the port for clients, and never has that for TLS.
+      // A line need not name the client port.
       const exact = here.find(({ port }) => port === server.port);
       const match = exact ?? (here.length === 1 ? here[0] : undefined);
       return { server, member: match?.member, isExact: exact !== undefined };
     }),
   );
-  if (!found.every(({ isExact }) => isExact)) return found;
-  const others = places.flatMap(({ member, port }) =>
+  const exactCount = found.filter(({ isExact }) => isExact).length;
+  if (exactCount < found.length) return { targets: found, exactCount };
+  const others = places.flatMap(({ member, host, port }) =>
     port === undefined || found.some((each) => each.member === member)
       ? []
-      : [{ server: { host: hostOf(member), port }, member }],
+      : [{ server: { host, port }, member }],
   );
-  return [...found, ...others];
-}
-
-function hostOf({ clientAddress, addresses }: QuorumServer): string {
-  return clientAddress === null || isWildcard(clientAddress.host) ? addresses[0].host : clientAddress.host;
+  return { targets: [...found, ...others], exactCount };
 }
 
 /** Returns a name in lower case, and the addresses that it has. */

@@ -35,7 +35,8 @@ export async function examineServers(form: ConnectionForm): Promise<Diagnosis> {
     sayProgress(`asking ${server}`);
     const answer = await ask(form, server, named.has(server));
     answers.push(answer);
-    if (answer.members !== null) waiting.push(...clientAddresses(answer.members));
+    if (answer.members !== null)
+      waiting.push(...clientAddresses(answer.members, connectOptions(form).tls !== undefined));
   }
   const good = answers.filter(({ fault }) => fault === null);
   const findings: Finding[] = answers.flatMap(({ server, fault }) =>
@@ -71,8 +72,11 @@ function addressText(host: string, port: number): string {
 }
 
 /** A member on all addresses of its machine is reached where the others reach it. */
-function clientAddresses(members: QuorumConfig): string[] {
-  return [...members.servers.values()].flatMap(({ clientAddress, addresses }) => {
+function clientAddresses(members: QuorumConfig, usesTls: boolean): string[] {
+  return [...members.servers.values()].flatMap((server) => {
+    const { addresses, secureClientAddress } = server;
+    // With port unification, the plaintext port also accepts TLS.
+    const clientAddress = (usesTls ? secureClientAddress : undefined) ?? server.clientAddress;
     if (clientAddress === null || clientAddress.port === 0) return [];
     const isForAll = ["0.0.0.0", "::", "0:0:0:0:0:0:0:0"].includes(clientAddress.host);
     return [addressText(isForAll ? addresses[0].host : clientAddress.host, clientAddress.port)];

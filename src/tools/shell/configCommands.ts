@@ -36,9 +36,9 @@ function clientsOf(text: string): string {
   const clients = inPropertiesOrder(values.keys())
     .filter((key) => key.startsWith("server."))
     .map((key) => {
-      const [peers, address] = (values.get(key) ?? "").split(";");
+      const [peers, address = ""] = (values.get(key) ?? "").split(";");
       const host = /^(\[[^\]]*\]|[^:]*)/.exec(peers)?.[0] ?? "";
-      if (address === undefined) return "";
+      if (address === "") return "";
       return address.includes(":") ? address : `${host}:${address}`;
     });
   return `${values.get("version") ?? ""} ${clients.join(",")}`;

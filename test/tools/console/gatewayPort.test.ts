@@ -105,6 +105,15 @@ describe("zabra console", () => {
 });
 
 describe("members of zabra console", () => {
+  it("adds the secure ports of other members if a secure port is named", async () => {
+    const members = membersOf([1, 2].map((id) => `server.${id}=127.0.0.${id}:1:2;2181;2281`));
+    const targets = await matchMembers([{ host: "127.0.0.1", port: 2281 }], members);
+    expect(targets.map(({ server }) => `${server.host}:${server.port}`)).to.deep.equal([
+      "127.0.0.1:2281",
+      "127.0.0.2:2281",
+    ]);
+  });
+
   it("adds none behind a tunnel, where the addresses of the configuration lead elsewhere", async () => {
     const members = membersOf(
       [1, 2, 3].map((id) => `server.${id}=127.0.0.${id}:1:2:participant;0.0.0.0:2181`),

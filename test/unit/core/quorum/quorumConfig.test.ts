@@ -40,6 +40,18 @@ describe("configurations of the ensemble", () => {
     for (const text of texts) expect(QuorumConfig.fromText(text).text).to.equal(text);
   });
 
+  it("keep the secure client address of ZooKeeper 3.10", () => {
+    for (const [written, expected] of [
+      [";2181;2281", ";0.0.0.0:2181;0.0.0.0:2281"],
+      [";;[::1]:2281", ";;[::1]:2281"],
+      [";c:2181;", ";c:2181"],
+      [";;", ""],
+    ])
+      expect(quorumServerText(parseQuorumServer(1n, `a:2:3${written}`))).to.equal(
+        `a:2:3:participant${expected}`,
+      );
+  });
+
   it("know voters, observers and version", () => {
     const config = QuorumConfig.fromText(
       "server.2=b:2:3\nserver.10=[::1]:2:3:observer;2181\nserver.1=a:2:3:PARTICIPANT;c:5\nversion=100000000",
@@ -97,7 +109,8 @@ describe("configurations of the ensemble", () => {
     const bad: [string, RegExp][] = [
       ["server.1=a:1", /2 parts/],
       ["server.1=a:1:2:participant:x", /5 parts/],
-      ["server.1=a:1:2;3;4", /more than one ';'/],
+      ["server.1=a:1:2;3;4;5", /more than two ';'/],
+      ["server.1=a:1:2;;tls", /'tls' is no port/],
       ["server.1=a:1:1", /must differ/],
       ["server.1=a:x:2", /'x' is no port/],
       ["server.1=a:1:70000", /'70000' is no port/],

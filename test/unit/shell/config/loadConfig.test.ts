@@ -37,6 +37,26 @@ describe("loadConfig", () => {
     throw new Error(`accepted: ${text}`);
   }
 
+  describe("a secure client port in server.N", () => {
+    beforeEach(() => {
+      mkdirSync(join(folder, "data"));
+      writeFileSync(join(folder, "data", "myid"), "1");
+    });
+    const lines = "initLimit=5\nsyncLimit=2\nserver.1=a:1:2;;10.0.0.1:2281\nserver.2=b:1:2;;2281\n";
+
+    it("sets secureClientPort and its address", () => {
+      const { network } = load(`dataDir=${folder}/data\n${lines}`, { raw: true }).config;
+      expect(network.clientAddress).to.equal(null);
+      expect(network.secureClientAddress).to.deep.equal({ host: "10.0.0.1", port: 2281 });
+    });
+
+    it("must agree with secureClientPort", () => {
+      expect(failure(`${lines}secureClientPort=2282`).message).to.include(
+        "secureClientPort=2282: differs from the secure client part of server.1",
+      );
+    });
+  });
+
   describe("values", () => {
     const cases: [string, (config: ServerConfig) => unknown, unknown][] = [
       ["", (c) => c.sessions.tickTimeMs, 3000],

@@ -11,8 +11,8 @@ class FakePorts {
   #end: { readonly done: () => void; readonly fail: (error: Error) => void } | null = null;
   #onTry: (() => void) | null = null;
 
-  move({ host }: ListenAddress): Promise<void> {
-    this.tried.push(host);
+  move(address: ListenAddress | null): Promise<void> {
+    this.tried.push(address?.host ?? null);
     this.#onTry?.();
     return new Promise((done, fail) => (this.#end = { done, fail }));
   }

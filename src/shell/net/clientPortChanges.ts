@@ -1,0 +1,86 @@
+import type { ClientAddress, ClientAddresses } from "../../core/quorum/quorumServer.ts";
+import { listenHost, type ListenAddress } from "../config/listenAddress.ts";
+import { addressText } from "../running/serverAddress.ts";
+import type { ServerContext } from "../running/serverContext.ts";
+import { ClientMove } from "./clientMove.ts";
+import type { ClientPortKind, ClientPorts } from "./clientPorts.ts";
+
+/** Opens, moves and closes the client ports as this server's `server.N` line changes. */
+export class ClientPortChanges {
+  readonly #context: ServerContext;
+  readonly #ports: ClientPorts;
+  readonly #disconnect: (kind: ClientPortKind) => void;
+  readonly #moves: Readonly<Record<ClientPortKind, ClientMove>>;
+  /** Ports that a `server.N` line has named. A port that only zoo.cfg names is never closed. */
+  readonly #dynamic = new Set<ClientPortKind>();
+
+  /** @param disconnect Closes the connections of a port that was closed. */
+  constructor(context: ServerContext, ports: ClientPorts, disconnect: (kind: ClientPortKind) => void) {
+    this.#context = context;
+    this.#ports = ports;
+    this.#disconnect = disconnect;
+    this.#moves = { plain: this.#createMove("plain"), tls: this.#createMove("tls") };
+    for (const [kind, name] of [
+      ["plain", "clientPort"],
+      ["tls", "secureClientPort"],
+    ] as const)
+      if (/^server\.-?\d+$/.test(context.config.source.effective.get(name)?.origin ?? ""))
+        this.#dynamic.add(kind);
+  }
+
+  /** Applies the addresses of a new line. As in ZooKeeper 3.9, a line without any address changes nothing. */
+  apply({ clientAddress, secureClientAddress }: ClientAddresses): void {
+    if (clientAddress === null && secureClientAddress === undefined) return;
+    this.#applyTo("plain", clientAddress);
+    this.#applyTo("tls", secureClientAddress ?? null);
+  }
+
+  stop(): void {
+    for (const move of Object.values(this.#moves)) move.stop();
+  }
+
+  #applyTo(kind: ClientPortKind, address: ClientAddress | null): void {
+    if (address !== null) this.#dynamic.add(kind);
+    if (this.#dynamic.has(kind))
+      this.#moves[kind].to(address && { host: listenHost(address.host), port: address.port });
+  }
+
+  #createMove(kind: ClientPortKind): ClientMove {
+    const { log } = this.#context;
+    const clients = kind === "tls" ? "TLS clients" : "clients";
+    return new ClientMove(this.#ports.requestedAddress(kind), {
+      move: (address) => this.#ports.move(kind, address),
+      moved: () => {
+        const current = this.#currentAddressText(kind);
+        if (current === null) this.#disconnect(kind);
+        log.info(
+          { ...this.#ports.address },
+          current === null
+            ? `the ${kind === "tls" ? "secure" : "plaintext"} client port is closed: a reconfiguration removed it`
+            : `${clients} are served on ${current} from now on`,
+        );
+      },
+      failed: (address, error) =>
+        log.error({ err: error }, failureText(clients, address, this.#currentAddressText(kind))),
+    });
+  }
+
+  /** Returns the address that a port listens on, or null if the port is closed. */
+  #currentAddressText(kind: ClientPortKind): string | null {
+    const bound = this.#ports.boundAddress(kind);
+    return bound === undefined
+      ? null
+      : addressText({ host: bound.address, port: bound.port, securePort: -1 });
+  }
+}
+
+function failureText(clients: string, { host, port }: ListenAddress, current: string | null): string {
+  const consequence =
+    current === null
+      ? "no client can connect there until then"
+      : `${clients} are still served on ${current}, which stays open`;
+  return (
+    `cannot listen on ${host ?? "all addresses"}, port ${port}, which a reconfiguration names; ${consequence}. It is ` +
+    "tried again each minute: free that port, or name another address in a reconfiguration"
+  );
+}
