@@ -1,9 +1,11 @@
-import { on } from "node:events";
+import { on, once } from "node:events";
+import { createServer, type AddressInfo } from "node:net";
 import { expect } from "chai";
 import type { StageState } from "../../src/core/stats/breakForm.ts";
 import { DevStage } from "../../src/shell/breaking/devStage.ts";
 import { openStagePort, type StagePort } from "../../src/shell/breaking/stagePort.ts";
 import { startTestServer, type TestServer } from "../../src/testing/startTestServer.ts";
+import { askHttp } from "../support/askHttp.ts";
 import { openWeb } from "./webClient.ts";
 
 describe("the port of the buttons that break servers", () => {
@@ -42,6 +44,16 @@ describe("the port of the buttons that break servers", () => {
     ];
     for (const answer of await Promise.all(tries.map((each) => each.then(() => "open", String))))
       expect(answer).to.contain("403");
+  });
+
+  it("serves its fallback page only for a loopback Host", async () => {
+    const listener = createServer(port.standIn).listen(0, "127.0.0.1");
+    await once(listener, "listening");
+    const statusFor = async (host: string): Promise<number> =>
+      (await askHttp((listener.address() as AddressInfo).port, "/place.json", { headers: { host } })).status;
+    const statuses = [await statusFor("localhost"), await statusFor("rebound.example")];
+    listener.close();
+    expect(statuses).to.deep.equal([200, 403]);
   });
 
   it("is not known to the console of a test server", async () => {

@@ -191,8 +191,8 @@ describe("the Prometheus exporter", () => {
     other.close();
   });
 
-  it("refuses a class that it does not know", async () => {
-    const refusal = await startServer({ config: { "metricsProvider.className": "my.Own" } }).catch(String);
-    expect(refusal).to.match(/metricsProvider\.className=my\.Own: no such provider here/);
+  it("starts without an exporter for a class that it does not know", async () => {
+    const { metricsPort } = await start({ config: { "metricsProvider.className": "my.Own" }, log: "silent" });
+    expect(metricsPort).to.equal(-1);
   });
 });

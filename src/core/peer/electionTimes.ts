@@ -7,6 +7,8 @@ import type { ServerMetrics } from "../stats/serverMetrics.ts";
  * member is unavailable from its start, or from the end of a role, until it serves clients again.
  */
 export class ElectionTimes {
+  /** Duration of the last election in which this server voted. */
+  lastElectionMs = 0;
   readonly #metrics: ServerMetrics | undefined;
   readonly #clock: Clock;
   #unavailableMs: number;
@@ -27,7 +29,8 @@ export class ElectionTimes {
   /** An election has ended. As in Apache, it does not count for an observer, which only watches it. */
   decided(state: PeerState): void {
     if (state === PeerState.OBSERVING) return;
-    this.#metrics?.summaries.electionTime.add(this.#clock.monotonicMs - this.#lookingMs);
+    this.lastElectionMs = this.#clock.monotonicMs - this.#lookingMs;
+    this.#metrics?.summaries.electionTime.add(this.lastElectionMs);
   }
 
   serves(isLeader: boolean): void {

@@ -48,7 +48,7 @@ export class QuorumPeer implements RoleOwner, LookingMember {
   readonly #learning: MasterFinder;
   readonly #changes: ConfigChanges;
   readonly #search = new LeaderSearch();
-  readonly #times: ElectionTimes;
+  readonly times: ElectionTimes;
   readonly #restoring: Restoring;
   readonly #commitPoint: CommitPoint;
   /**
@@ -61,7 +61,7 @@ export class QuorumPeer implements RoleOwner, LookingMember {
     this.#setup = setup;
     this.#ports = ports;
     this.#clock = clock;
-    this.#times = new ElectionTimes(setup.metrics, clock);
+    this.times = new ElectionTimes(setup.metrics, clock);
     const { sid, config, lastSeenConfig, isParticipant, reconfigEnabled } = setup;
     const misfits = new EnsembleMismatch(sid, (message) => ports.report("warn", message));
     const { askOracle = null } = setup;
@@ -81,7 +81,7 @@ export class QuorumPeer implements RoleOwner, LookingMember {
     this.#learning = new MasterFinder(parts, random, misfits);
     this.#commitPoint = new CommitPoint(setup.readOnlyModeEnabled === true, data, ports.disk);
     this.#looking = new Looking(
-      { ...parts, learning: this.#learning, times: this.#times, commitPoint: this.#commitPoint },
+      { ...parts, learning: this.#learning, times: this.times, commitPoint: this.#commitPoint },
       random,
       this,
     );
@@ -355,7 +355,7 @@ export class QuorumPeer implements RoleOwner, LookingMember {
     this.#restoring.awaitMembers(this.#leader);
     this.#looking.election.established(BigInt(epoch));
     this.report("info", `${mode} in epoch ${epoch}`);
-    this.#times.serves(mode === "leader");
+    this.times.serves(mode === "leader");
     const server = this.#ports.door.openDoor(role, mode);
     this.#commitPoint.onEstablished(server, this.#clock.monotonicMs);
     if (mode === "follower") this.#learning.follows(server, epoch);
@@ -381,7 +381,7 @@ export class QuorumPeer implements RoleOwner, LookingMember {
     this.report("warn", `the role is over: ${reason}`);
     if (this.#restoring.isSafe) this.#restoring.end(true);
     this.#search.begin(this.#clock.monotonicMs);
-    this.#times.ended(server !== null);
+    this.times.ended(server !== null);
     this.#commitPoint.onRoleOver();
     server?.endRole();
     if (server !== null) this.#looking.onRoleOver(server);

@@ -7,6 +7,7 @@ import type { Command } from "./adminCommand.ts";
 import { checkLogin, credentialsIn, type Credentials, type Login, type Refusal } from "./login.ts";
 import { LoginPace, WrongLoginLines } from "./wrongLogins.ts";
 import { fromOtherSite, fromOutside, notServing, tooManyWrong, underOtherName } from "./commandRefusals.ts";
+import { isRemoteProgramUsingFqdn } from "./hostGuard.ts";
 import { isListed, isServerName, isFromOtherSite } from "./crossSiteRequests.ts";
 
 /** What a login is judged by. */
@@ -123,12 +124,15 @@ export class Gate {
   }
 
   /** Refuses what a web page may have sent without its reader's knowledge. */
-  #pageRefusal({ request: { headers } }: HttpExchange): Refusal | null {
+  #pageRefusal({ request }: HttpExchange): Refusal | null {
+    const { headers } = request;
     const { config } = this.#source;
     if (isFromOtherSite(headers, (host) => isListed(host, config))) return fromOtherSite;
     const { host = "" } = headers;
     const ensemble = this.#source.view()?.ensemble() ?? null;
     const members = ensemble === null ? [] : [...ensemble.voters, ensemble.self ?? []].flat();
-    return isServerName(host, config, members) ? null : underOtherName(host);
+    return isServerName(host, config, members) || isRemoteProgramUsingFqdn(request)
+      ? null
+      : underOtherName(host);
   }
 }

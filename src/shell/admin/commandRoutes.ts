@@ -1,7 +1,7 @@
 import type { ServerView } from "../../core/stats/serverView.ts";
 import type { Steps } from "../../core/steps.ts";
 import type { AdminConfig } from "../config/serverConfig.ts";
-import type { HttpExchange, HttpMethod, HttpRoutes } from "../http/httpRoutes.ts";
+import type { HostCheck, HttpExchange, HttpMethod, HttpRoutes } from "../http/httpRoutes.ts";
 import type { OperationsSource } from "../http/operationsSource.ts";
 import type { Answer, Command, CommandRequest } from "./adminCommand.ts";
 import { clientCommands } from "./commands/clientCommands.ts";
@@ -50,7 +50,12 @@ export function addCommandRoutes(
   const limits = { snapshot: new RateLimit(snapshotIntervalMs), restore: new RateLimit(restoreIntervalMs) };
   for (const method of ["GET", "POST"] as const) {
     routes.on(method, url === "" ? "/" : url, (exchange) => sendList(exchange, url));
-    routes.on(method, `${url}/*`, (exchange) => run({ ...exchange, source, limits }, method, gate));
+    routes.on(
+      method,
+      `${url}/*`,
+      (exchange) => run({ ...exchange, source, limits }, method, gate, routes.checkHost),
+      { skipsHostCheck: true },
+    );
   }
 }
 
@@ -73,6 +78,7 @@ async function run(
   asked: Omit<CommandRequest, "caller" | "login">,
   method: HttpMethod,
   gate: Gate,
+  checkHost: HostCheck,
 ): Promise<void> {
   const { response, params, source } = asked;
   const name = params["*"] ?? "";
@@ -81,6 +87,9 @@ async function run(
     return sendJson(response, withCommand([["error", error]], name, true));
   };
   const command = findCommand(name, method);
+  // The gate has a stricter check for actions, which a named user's credentials override.
+  const hostRejection = command !== undefined && isAction(command) ? null : checkHost(asked.request, false);
+  if (hostRejection !== null) return refuse(403, hostRejection);
   if (command === restore && method === "POST") await awaitRole(asked);
   source.clock.enter();
   // As in Apache, this refusal has the status 200.

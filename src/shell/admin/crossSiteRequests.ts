@@ -1,3 +1,4 @@
+import { readFileSync } from "node:fs";
 import type { IncomingHttpHeaders } from "node:http";
 import { isIP } from "node:net";
 import { hostname } from "node:os";
@@ -43,9 +44,10 @@ export function isKnownOrigin(
 }
 
 /**
- * Tells whether a Host header names this server: an address, `localhost`, this machine with or without a
- * domain, a name in `server.N`, or one of `admin.serverAddress` and `admin.hostNames`. So does an empty one,
- * since HTTP/1.0 has none. A page whose own name leads to this server has another name there.
+ * Tells whether a Host header names this server: an address, `localhost`, this machine's host name or one of
+ * its aliases in /etc/hosts, a name in `server.N`, or one of `admin.serverAddress` and `admin.hostNames`. So
+ * does an empty one, since HTTP/1.0 has none. Names must match exactly, because anybody can register
+ * `<host name>.<their domain>`.
  *
  * @param members Those of the configuration in force, which may have changed since the start.
  */
@@ -55,19 +57,41 @@ export function isServerName(host: string, config: ServerConfig, members: readon
   if (name === "" || name === "localhost" || isIP(name) !== 0 || /(^|\.)(\d+|0x[\da-f]*)$/.test(name))
     return true;
   const own = hostname().toLowerCase();
-  const [short = ""] = own.split(".");
-  // Many machines have the name localhost. With a domain, it can be anybody's.
-  const isThisMachine = name === own || (short !== "localhost" && name.split(".")[0] === short);
+  const isThisMachine = name === own || name === own.split(".")[0] || machineAliases().has(name);
   return isThisMachine || isListed(name, config) || configuredNames(config, members).includes(name);
 }
 
+let aliases: ReadonlySet<string> | null = null;
+
+/** Returns the names on this machine's lines of /etc/hosts. They include the FQDN of a Kubernetes pod. */
+function machineAliases(): ReadonlySet<string> {
+  try {
+    aliases ??= parseAliases(readFileSync("/etc/hosts", "utf8"), hostname());
+  } catch {
+    aliases = new Set();
+  }
+  return aliases;
+}
+
+/** Returns the names on those lines of a hosts file that contain `hostName` or `localhost`, in lower case. */
+export function parseAliases(hostsFile: string, hostName: string): ReadonlySet<string> {
+  const own = hostName.toLowerCase();
+  const lines = hostsFile.toLowerCase().split("\n");
+  return new Set(
+    lines
+      .map((line) => line.split("#")[0].trim().split(/\s+/).slice(1))
+      .filter((names) => names.includes(own) || names.includes("localhost"))
+      .flat(),
+  );
+}
+
 /** Tells whether `admin.hostNames` has the name of a host. */
-export function isListed(name: string, { admin }: ServerConfig): boolean {
-  return admin?.hostNames.includes(name) === true;
+export function isListed(name: string, { admin, metrics }: ServerConfig): boolean {
+  return (admin ?? metrics)?.hostNames?.includes(name) === true;
 }
 
 /** Returns the name or the address in a Host header, without its port, in lower case. */
-function nameIn(host: string): string {
+export function nameIn(host: string): string {
   return host
     .toLowerCase()
     .replace(/:\d*$/, "")

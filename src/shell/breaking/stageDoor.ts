@@ -38,7 +38,8 @@ export class StageDoor {
   readonly #page = createServer((request, response) => {
     // The next request may find a server.
     response.setHeader("Connection", "close");
-    sendPage(request, response).catch(() => response.destroy());
+    if (isLoopbackHost(request.headers.host)) sendPage(request, response).catch(() => response.destroy());
+    else response.writeHead(403).end("no server is running, and the Host is not localhost or 127.0.0.1\n");
   });
 
   /** @param path The secret path of the WebSocket. */

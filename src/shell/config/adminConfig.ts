@@ -109,7 +109,7 @@ function consoleUrls(settings: Settings): readonly string[] {
 }
 
 /** Returns the names of `admin.hostNames`. A port behind a name does not matter, so it is left out. */
-function hostNames(settings: Settings): readonly string[] {
+export function hostNames(settings: Settings): readonly string[] {
   const names = (settings.text("admin.hostNames") ?? "").toLowerCase().split(",");
   return names.map((name) => name.trim().replace(/:\d+$/, "")).filter((name) => name !== "");
 }

@@ -2,7 +2,7 @@ import { defaultTlsSettings, type TlsSettings } from "../tls/tlsDefaults.ts";
 import { store } from "./tlsConfig.ts";
 import { listenHost, type ListenAddress } from "./listenAddress.ts";
 import { describe, type Settings } from "./typedValues.ts";
-import type { AdminTlsConfig } from "./adminConfig.ts";
+import { hostNames, type AdminTlsConfig } from "./adminConfig.ts";
 
 /** Settings of PrometheusMetricsProvider. */
 export interface MetricsConfig {
@@ -10,6 +10,8 @@ export interface MetricsConfig {
   readonly ports: readonly MetricsPortConfig[];
   /** Whether the process is shown as well, by the names `jvm_*` and `process_*`. */
   readonly exportJvmInfo: boolean;
+  /** `admin.hostNames`, which also applies while the AdminServer is off. */
+  readonly hostNames?: readonly string[];
 }
 
 /** One port of the Prometheus exporter. */
@@ -20,27 +22,43 @@ export interface MetricsPortConfig {
   readonly tls: AdminTlsConfig | null;
 }
 
-const metricsPackage = "org.apache.zookeeper.metrics.";
-/** Providers without an exporter. `mntr` has all metrics with either. */
-const silentProviders = [
-  `${metricsPackage}impl.DefaultMetricsProvider`,
-  `${metricsPackage}impl.NullMetricsProvider`,
-];
-const prometheus = `${metricsPackage}prometheus.PrometheusMetricsProvider`;
+const prometheus = "org.apache.zookeeper.metrics.prometheus.PrometheusMetricsProvider";
 
 /** Reads `metricsProvider.*`. Returns null if the provider exports nothing, as by default. */
 export function buildMetrics(settings: Settings): MetricsConfig | null {
-  const className = settings.text("metricsProvider.className", silentProviders[0]);
-  if (className !== prometheus && !silentProviders.includes(className))
-    throw settings.refusal("metricsProvider.className", "no such provider here", `known: ${prometheus}`);
-  if (className !== prometheus) {
+  if (!isPrometheusProvider(settings)) {
     warnUnused(settings);
     return null;
   }
   return {
     ports: buildPorts(settings),
     exportJvmInfo: settings.boolean("metricsProvider.exportJvmInfo"),
+    hostNames: hostNames(settings),
   };
+}
+
+/**
+ * Tells whether the configured class is a Prometheus exporter. The package does not matter, because Pulsar
+ * and others ship copies of ZooKeeper's classes. DIFFERS: ZooKeeper does not start if it cannot load the
+ * class. Metrics are not worth an outage, so an unknown class only causes a warning.
+ */
+function isPrometheusProvider(settings: Settings): boolean {
+  const name = "metricsProvider.className";
+  const found = settings.find(name);
+  const className = settings.text(name, "");
+  // `mntr` has all metrics with either of these.
+  if (found === undefined || /(^|\.)(Default|Null)MetricsProvider$/.test(className)) return false;
+  if (/(^|\.)PrometheusMetricsProvider$/.test(className)) return true;
+  // An unknown class opens only a port that was configured explicitly.
+  const hasPort = ["httpPort", "httpsPort"].some(
+    (key) => settings.find(`metricsProvider.${key}`) !== undefined,
+  );
+  const isExporter = hasPort && /prometheus/i.test(className);
+  settings.notices.warn(
+    `${describe(name, found)}: this Java class cannot run here, so ${isExporter ? "the built-in Prometheus exporter is used" : "no metrics are exported"}`,
+    `mntr still has all metrics; for Prometheus, set it to ${prometheus}`,
+  );
+  return isExporter;
 }
 
 /**

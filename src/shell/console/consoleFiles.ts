@@ -45,8 +45,11 @@ export function addPageRoutes(
   const others = breaking === undefined ? consoles : [...consoles, breaking];
   const place: PagePlace = { isReadOnly, ...(breaking === undefined ? {} : { breaking }) };
   for (const name of pageFileNames)
-    routes.on("GET", name === "index.html" ? path : `/${name}`, (exchange) =>
-      sendPageFile(exchange, name, others),
+    routes.on(
+      "GET",
+      name === "index.html" ? path : `/${name}`,
+      (exchange) => sendPageFile(exchange, name, others),
+      { skipsHostCheck: isForAnyPage(name) },
     );
   routes.on("GET", "/place.json", ({ response }) => sendPageJson(response, place));
 }

@@ -6,6 +6,7 @@ import type { AuthId } from "../../core/auth/authId.ts";
 import type { Gate } from "../admin/commandAccess.ts";
 import { isKnownOrigin } from "../admin/crossSiteRequests.ts";
 import type { WebSocketPaths } from "../http/httpPort.ts";
+import type { HostCheck } from "../http/httpRoutes.ts";
 import type { OperationsSource } from "../http/operationsSource.ts";
 import { steadyMs } from "../../node/realTime.ts";
 import { refuseWebSocket } from "./ownPages.ts";
@@ -21,13 +22,15 @@ const paths: ReadonlySet<string> = new Set(["/zk", "/console/feed"]);
 export class WebSocketGate implements WebSocketPaths {
   readonly #source: OperationsSource;
   readonly #gate: Gate;
+  readonly #checkHost: HostCheck;
   readonly #lines = new LineLimit();
   readonly #waiting = new Set<Socket>();
   #door: Promise<WebSocketDoor> | null = null;
   #isOver = false;
 
   /** @param gate Checks the AdminServer's logins. */
-  constructor(source: OperationsSource, gate: Gate) {
+  constructor(source: OperationsSource, gate: Gate, checkHost: HostCheck) {
+    this.#checkHost = checkHost;
     this.#gate = gate;
     this.#source = source;
   }
@@ -39,6 +42,9 @@ export class WebSocketGate implements WebSocketPaths {
   open(request: IncomingMessage, socket: Socket, head: Buffer, identities: readonly AuthId[]): void {
     const { origin } = request.headers;
     if (origin !== undefined && !this.#knows(origin)) return this.#refuse(socket, origin);
+    // A page with a trusted origin may reach the server under any name.
+    const rejection = origin === undefined ? this.#checkHost(request, false) : null;
+    if (rejection !== null) return refuseWebSocket(socket, 403, rejection);
     this.#waiting.add(socket);
     void this.#opened()
       .then((door) => {

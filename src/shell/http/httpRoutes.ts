@@ -29,10 +29,14 @@ export interface HttpCaller {
   readonly isSpare: boolean;
 }
 
+/** Returns why the Host header of a request is rejected, or null if it is accepted. */
+export type HostCheck = (request: IncomingMessage, isHealthCheck: boolean) => string | null;
+
 /** What the router keeps for a path. */
 interface Route {
   readonly handler: HttpHandler;
   readonly isHealthCheck: boolean;
+  readonly skipsHostCheck?: boolean;
 }
 
 /** Longest part of a path that a route takes, in characters. */
@@ -50,14 +54,25 @@ export class HttpRoutes {
   readonly #router = createRouter({ ignoreTrailingSlash: true, maxParamLength: paramLengthMax });
   readonly #paths = new Set<string>();
   readonly #log: Log;
+  readonly checkHost: HostCheck;
 
-  constructor(log: Log) {
+  constructor(log: Log, checkHost: HostCheck = () => null) {
+    this.checkHost = checkHost;
     this.#log = log;
   }
 
-  /** @param path Such as `/metrics` or `/commands/:name`. */
-  on(method: HttpMethod, path: string, handler: HttpHandler): void {
-    this.#add(method === "GET" ? ["GET", "HEAD"] : [method], path, { handler, isHealthCheck: false });
+  /**
+   * @param path Such as `/metrics` or `/commands/:name`.
+   * @param options `skipsHostCheck` is for public content, and for a handler that calls `checkHost` itself.
+   */
+  on(
+    method: HttpMethod,
+    path: string,
+    handler: HttpHandler,
+    options: Pick<Route, "skipsHostCheck"> = {},
+  ): void {
+    const route = { handler, isHealthCheck: false, ...options };
+    this.#add(method === "GET" ? ["GET", "HEAD"] : [method], path, route);
   }
 
   /**
@@ -84,6 +99,8 @@ export class HttpRoutes {
       return sendText(response, 503, "too many connections are open; try again");
     }
     if (found === null || route === undefined) return this.#refuse(method, path, response);
+    const rejection = route.skipsHostCheck === true ? null : this.checkHost(request, route.isHealthCheck);
+    if (rejection !== null) return sendText(response, 403, rejection);
     const { handler } = route;
     const exchange = {
       request,

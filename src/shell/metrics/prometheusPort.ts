@@ -1,5 +1,6 @@
 import { errorText } from "../../core/thrown.ts";
 import { AdminTls } from "../admin/adminTls.ts";
+import { createHostCheck } from "../admin/hostGuard.ts";
 import { metricsClaims } from "../config/configuredPorts.ts";
 import type { MetricsPortConfig } from "../config/serverConfig.ts";
 import { inPieces } from "../fourLetter/textPieces.ts";
@@ -40,7 +41,7 @@ export async function openMetrics(source: OperationsSource): Promise<MetricsPort
   const { config, log, machines } = source;
   if (config.metrics === null) return null;
   const gc = config.metrics.exportJvmInfo ? new GcTimes() : null;
-  const routes = new HttpRoutes(log);
+  const routes = new HttpRoutes(log, createHostCheck(source, config.metrics.ports[0].address.host));
   addMetricsRoute(routes, source, gc);
   const tries = config.metrics.ports.map((port) => openPort(port, routes, source));
   const open = (await Promise.all(tries)).filter((port) => port !== null);

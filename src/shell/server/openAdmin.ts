@@ -10,12 +10,14 @@ import { addMetricsRoute } from "../metrics/prometheusPort.ts";
 import { listenRefusal } from "../net/listenRefusal.ts";
 import { isAdminPortClaimed } from "../net/portClashes.ts";
 import { hostAndPort } from "../running/serverAddress.ts";
+import { logAdminServerStarted } from "../running/zooKeeperLogLines.ts";
 import { AdminTls } from "../admin/adminTls.ts";
 import { addPageRoutes } from "../console/consoleFiles.ts";
 import { recorderOf } from "../console/feedRecorder.ts";
 import { WebSocketGate } from "../console/webSocketGate.ts";
 import { Gate } from "../admin/commandAccess.ts";
 import { addCommandRoutes } from "../admin/commandRoutes.ts";
+import { createHostCheck } from "../admin/hostGuard.ts";
 import { addHealthRoutes } from "../admin/healthRoutes.ts";
 
 /** How many ports the console tries after its first one. */
@@ -42,6 +44,7 @@ export async function openAdmin(source: OperationsSource): Promise<HttpPort | nu
   const places = admin.address.host === null ? ", on all addresses" : "";
   log.info(`AdminServer: ${url}${admin.commandUrl}${places}`);
   if (admin.console) log.info(`console: ${url}${consolePath(admin)}${places}`);
+  logAdminServerStarted(source, admin, port.port);
   return port;
 }
 
@@ -65,7 +68,7 @@ async function openOneOf(
 
 function makePort(admin: AdminConfig, source: OperationsSource): HttpPort | null {
   const { files, log, machines } = source;
-  const routes = new HttpRoutes(log);
+  const routes = new HttpRoutes(log, createHostCheck(source, admin.address.host));
   addHealthRoutes(routes, source);
   const gate = new Gate(source, admin.openToAnyone);
   addCommandRoutes(routes, admin, source, gate);
@@ -78,7 +81,7 @@ function makePort(admin: AdminConfig, source: OperationsSource): HttpPort | null
     idleMs: admin.idleTimeoutMs,
     tls,
     takesPlain: admin.tls?.takesPlain ?? true,
-    webSockets: admin.console ? new WebSocketGate(source, gate) : null,
+    webSockets: admin.console ? new WebSocketGate(source, gate, routes.checkHost) : null,
     tookPlain: () => machines.core?.metrics.counters.insecureAdminCount.add(1),
   };
   return new HttpPort(routes, files, options, (text) => log.warn(text));

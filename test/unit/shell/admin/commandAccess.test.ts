@@ -152,12 +152,18 @@ describe("the AdminServer lets in", () => {
   it("requests for every name of this server, and for those in admin.hostNames", async () => {
     await start("admin.hostNames=ops.example, Zoo.Example:443");
     const machine = hostname();
-    const names = ["localhost", "127.0.0.1", "[::1]", "10.1.2.3", "127.1", machine, `${machine}.example.org`];
+    const names = ["localhost", "127.0.0.1", "[::1]", "10.1.2.3", "127.1", machine];
     for (const name of [...names, "LOCALHOST", "localhost.", "ops.example", "zoo.example", ""]) {
       const host = name === "" ? name : `${name}:8080`;
       expect((await server.ask("/commands/stat_reset", { headers: { host } })).status, host).to.equal(200);
     }
-    for (const host of ["localhost.evil.example", "127.0.0.1.evil.example", "evil.example", "x.ops.example"])
+    for (const host of [
+      "localhost.evil.example",
+      "127.0.0.1.evil.example",
+      "evil.example",
+      "x.ops.example",
+      `${machine}.evil.example`,
+    ])
       expect((await server.ask("/commands/stat_reset", { headers: { host } })).status, host).to.equal(403);
     const byPage = { headers: { "sec-fetch-site": "cross-site", origin: "https://ops.example" } };
     expect((await server.ask("/commands/stat_reset", byPage)).status).to.equal(200);

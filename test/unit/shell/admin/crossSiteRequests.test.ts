@@ -3,7 +3,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect } from "chai";
 import { parseQuorumServer } from "../../../../src/core/quorum/quorumServer.ts";
-import { isServerName } from "../../../../src/shell/admin/crossSiteRequests.ts";
+import { isServerName, parseAliases } from "../../../../src/shell/admin/crossSiteRequests.ts";
 import { loadConfig } from "../../../../src/shell/config/loadConfig.ts";
 import type { ServerConfig } from "../../../../src/shell/config/serverConfig.ts";
 
@@ -32,6 +32,21 @@ describe("names of a server in the header Host", () => {
     for (const name of ["zoo1.example", "zoo2.example", "clients.example", "admin.example"])
       expect(isServerName(`${name}:8080`, config, []), name).to.equal(true);
     expect(isServerName("zoo3.example:8080", config, [])).to.equal(false);
+  });
+
+  it("include this machine's aliases in /etc/hosts, but no other entry", () => {
+    const hosts = [
+      "127.0.0.1 localhost localhost.localdomain",
+      "10.0.0.7\tzk-0.zk.svc.cluster.local  ZK-0 # old.example",
+      "10.0.0.8 other.example other",
+      "# 10.0.0.9 comment.example zk-0",
+    ];
+    expect([...parseAliases(hosts.join("\r\n"), "zk-0")]).to.deep.equal([
+      "localhost",
+      "localhost.localdomain",
+      "zk-0.zk.svc.cluster.local",
+      "zk-0",
+    ]);
   });
 
   it("include those of members that have joined since the start", () => {

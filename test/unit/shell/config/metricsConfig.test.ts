@@ -31,6 +31,7 @@ describe("metricsProvider.*", () => {
     expect(load({ className }).metrics).to.deep.equal({
       ports: [{ key: "metricsProvider.httpPort", address: { host: null, port: 7000 }, tls: null }],
       exportJvmInfo: true,
+      hostNames: [],
     });
   });
 
@@ -40,6 +41,7 @@ describe("metricsProvider.*", () => {
       metrics: {
         ports: [{ key: "metricsProvider.httpPort", address: { host: "127.0.0.1", port: 7001 }, tls: null }],
         exportJvmInfo: false,
+        hostNames: [],
       },
       warnings: [],
     });
@@ -62,10 +64,30 @@ describe("metricsProvider.*", () => {
     expect(() => load({ className, httpsPort: "7443" })).to.throw(/trustStore\.location; set it/);
   });
 
-  it("refuses another class and a port that cannot be", () => {
-    expect(() => load({ className: "my.Provider" }))
-      .to.throw(/no such provider/)
-      .with.property("exitCode", 2);
+  it("accepts copies of ZooKeeper's providers in other packages", () => {
+    const pulsar = "org.apache.pulsar.metrics.prometheus.zookeeper.PrometheusMetricsProvider";
+    expect(load({ className: pulsar, httpPort: "8000" })).to.deep.equal(
+      load({ className, httpPort: "8000" }),
+    );
+    const shaded = `org.apache.hadoop.shaded.${metricsPackage}impl.NullMetricsProvider`;
+    expect(load({ className: shaded })).to.deep.equal({ metrics: null, warnings: [] });
+  });
+
+  it("warns about an unknown class and opens no port for it", () => {
+    for (const unknown of ["my.Provider", "my.PrometheusPusher"]) {
+      const { metrics, warnings } = load({ className: unknown });
+      expect(metrics).to.equal(null);
+      expect(warnings.join()).to.include(`${unknown}: this Java class cannot run here, so no metrics`);
+    }
+  });
+
+  it("serves the configured port of an unknown Prometheus provider, with a warning", () => {
+    const { metrics, warnings } = load({ className: "my.PrometheusExporter", httpPort: "8000" });
+    expect(metrics?.ports[0].address.port).to.equal(8000);
+    expect(warnings.join()).to.include("the built-in Prometheus exporter is used");
+  });
+
+  it("rejects a port that is out of range", () => {
     expect(() => load({ className, httpPort: "70000" })).to.throw(/httpPort=70000: must be a port/);
   });
 

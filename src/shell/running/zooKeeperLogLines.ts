@@ -1,0 +1,62 @@
+import type { ServerMode } from "../../core/stats/serverView.ts";
+import type { AdminConfig, ServerConfig } from "../config/serverConfig.ts";
+import type { ServerAddress } from "./serverAddress.ts";
+import type { ServerContext } from "./serverContext.ts";
+
+/*
+ * Log lines of Apache ZooKeeper that test containers and start scripts wait for, with its exact wording. Each
+ * is logged only once the state that it announces has been reached.
+ */
+
+/** Only a server that stands in for ZooKeeper logs these lines. Elsewhere they would be noise. */
+function isEnabled({ source, log }: ServerConfig): boolean {
+  return source.file !== null || log.format === "apache";
+}
+
+/** Logs that the start is complete. A member of an ensemble may still lack a quorum. */
+export function logStarted({ config, log }: ServerContext, bound: ServerAddress): void {
+  if (!isEnabled(config)) return;
+  const { clientAddress, secureClientAddress } = config.network;
+  const isFromServerLine = config.source.effective.get("clientPort")?.origin.startsWith("server.") === true;
+  for (const [address, port] of [
+    [clientAddress, bound.port],
+    [secureClientAddress, bound.securePort],
+  ] as const) {
+    if (address === null || port === -1) continue;
+    // Java prints `name/address`. It has no name for a literal, except for the default address.
+    const { host } = address;
+    const isLiteral = host === null ? isFromServerLine : /^[\d.]+$|:/.test(host);
+    const ip = host === null ? "0.0.0.0" : isLiteral ? host : bound.host;
+    const name = isLiteral ? "" : (host ?? ip);
+    log.info(`binding to port ${name}/${ip.includes(":") ? `[${ip}]` : ip}:${port}`);
+  }
+  log.info(`ZooKeeper audit is ${config.audit.enabled ? "enabled" : "disabled"}.`);
+}
+
+export function logAdminServerStarted(
+  { config, log }: ServerContext,
+  admin: AdminConfig,
+  port: number,
+): void {
+  if (!isEnabled(config)) return;
+  const host = admin.address.host ?? "0.0.0.0";
+  log.info(`Started AdminServer on address ${host}, port ${port} and command URL ${admin.commandUrl || "/"}`);
+}
+
+const peerStates: Partial<Record<ServerMode, string>> = {
+  leader: "leading",
+  follower: "following",
+  observer: "observing",
+};
+
+/** Logs that a member of an ensemble has joined a quorum. */
+export function logRoleEstablished(
+  { config, log, machines: { peer } }: ServerContext,
+  mode: ServerMode,
+): void {
+  const state = peerStates[mode];
+  if (!isEnabled(config) || peer === null || state === undefined) return;
+  if (mode !== "observer")
+    log.info(`${state.toUpperCase()} - LEADER ELECTION TOOK - ${Math.round(peer.times.lastElectionMs)} MS`);
+  log.info(`Peer state changed: ${state} - broadcast`);
+}
