@@ -34,13 +34,21 @@ export function buildLog(settings: Settings): { readonly log: LogConfig; readonl
   const path = logbackPath(settings);
   const logback = path === null ? null : readFile(settings, path);
   const file =
-    logFile === undefined ? taken(settings, "log.file", logback?.file ?? null, path) : plainFile(logFile);
+    logFile === undefined ? taken(settings, "log.file", logback?.log.file ?? null, path) : plainFile(logFile);
   const audit =
     auditFile === undefined && enabled
-      ? taken(settings, "audit.file", logback?.auditFile ?? null, path)
+      ? taken(settings, "audit.file", logback?.audit.file ?? null, path)
       : null;
+  const targets = [
+    logFile === undefined && logback?.log,
+    auditFile === undefined && enabled && logback?.audit,
+  ];
+  const warnings = targets.flatMap((target) =>
+    target ? [...(logback?.warnings ?? []), ...target.warnings] : [],
+  );
+  for (const warning of new Set(warnings)) settings.notices.warn(`${path}: ${warning}`);
   const unread =
-    path === null ? beside(settings, "log4j.properties") : logback?.file === null ? path : undefined;
+    path === null ? beside(settings, "log4j.properties") : logback?.log.file === null ? path : undefined;
   if (unread !== undefined && file === null)
     settings.notices.info(
       `${unread} is not followed; log.format=apache gives Apache's lines, log.file=<path> a file that rolls`,
@@ -49,7 +57,7 @@ export function buildLog(settings: Settings): { readonly log: LogConfig; readonl
     log: {
       format: logFormat(settings),
       file,
-      level: file === null || logFile !== undefined ? null : (logback?.level ?? null),
+      level: file === null || logFile !== undefined ? null : (logback?.log.level ?? null),
     },
     audit: { enabled, file: auditFile ?? audit?.path ?? null, appender: audit },
   };
@@ -106,11 +114,11 @@ function readFile({ properties, environment, notices }: Settings, path: string):
       lookup,
       hostName: hostname(),
       now: new Date(),
-      readFile: (named) => textOf(resolve(dirname(path), named)),
+      readFile: (named) => textOf(resolve(dirname(path), named)) ?? textOf(named),
     });
   } catch (error) {
     if (!(error instanceof ZabraError)) throw error;
-    notices.warn(`${path}: ${error.message}; log.file=<path> gives a log file that rolls`);
+    notices.warn(`${path} is ignored: ${error.message}; log.file=<path> gives a log file that rolls`);
     return null;
   }
 }

@@ -1,28 +1,26 @@
+import { ZabraError } from "../../core/zabraError.ts";
 import { dateFormat } from "../log/logbackPattern.ts";
 import type { RollingFileConfig } from "../log/logFile.ts";
-import { parseLogLevel, type LogLevel } from "../log/logLevel.ts";
+import { LOG_LEVELS, parseLogLevel, type LogLevel } from "../log/logLevel.ts";
+import { readFileAppender } from "./logbackAppender.ts";
 import { parseJavaProperties } from "./propertiesSyntax.ts";
+import { parseXml, type XmlElement } from "./xmlSyntax.ts";
 
-/** What a `logback.xml` says about log files. */
-export interface Logback {
-  /** File of the root logger. Null if it has none, and a text if its appender cannot be followed. */
+/** What a `logback.xml` says about one log. */
+export interface LogbackTarget {
+  /** Null if the log has no file, and the reason as text if its appender cannot be used. */
   readonly file: RollingFileConfig | string | null;
-  /** File of the audit log, in the same way. */
-  readonly auditFile: RollingFileConfig | string | null;
-  /** Level of the root logger. */
   readonly level: LogLevel | null;
+  /** What the file asks for and Zabra does not do. */
+  readonly warnings: readonly string[];
 }
 
-const AUDIT_LOGGER = "org.apache.zookeeper.audit.Slf4jAuditLogger";
-/** Logback's own defaults. */
-const fileBytesDefault = 10 * 1024 * 1024;
-const olderFilesDefault = 7;
-
-interface Element {
-  /** In lower case. */
-  readonly name: string;
-  readonly attributes: ReadonlyMap<string, string>;
-  readonly body: string;
+/** What a `logback.xml` says about the server's log and the audit log. */
+export interface Logback {
+  readonly log: LogbackTarget;
+  readonly audit: LogbackTarget;
+  /** Warnings that may concern either log. */
+  readonly warnings: readonly string[];
 }
 
 /** Values of `${name}` that the file does not set itself. */
@@ -35,143 +33,207 @@ export interface LogbackWorld {
   readonly hostName: string;
   /** Time of the start, for names of files that have it. */
   readonly now: Date;
-  /** Returns the text of a file of properties, or null if it cannot be read. */
+  /** Returns the text of an included file or a properties file, or null if it cannot be read. */
   readonly readFile: (path: string) => string | null;
 }
 
+/** The loggers that receive all of ZooKeeper's lines, from the most specific one to the root. */
+const SERVER_LOGGERS = ["org.apache.zookeeper", "org.apache", "org", "root"];
+const AUDIT_LOGGERS = ["org.apache.zookeeper.audit.slf4jauditlogger", "org.apache.zookeeper.audit"];
+/** Elements that only concern logback itself. */
+const HARMLESS = /^(import|statuslistener|contextlistener|shutdownhook|jmxconfigurator|conversionrule)$/;
+const includesMax = 32;
+const valueLengthMax = 10_000;
+
 /**
- * Reads the parts of a logback.xml that Apache's own file has: properties, file appenders that roll by size,
- * and the loggers that use them. As in logback, a property of the file overrides a system property.
+ * Reads the properties, includes, file appenders and loggers of a logback.xml, and reports everything else
+ * that would affect the log. As in logback, a property of the file overrides a system property. Throws a
+ * ZabraError for malformed XML.
  */
 export function readLogback(xml: string, world: LogbackWorld): Logback {
-  const text = xml.replace(/<!--[\s\S]*?-->/g, "");
-  const contextName = plainText(elements(text, "contextName").at(0)?.body ?? "");
-  // Logback knows these two by itself.
-  const own = new Map([["HOSTNAME", world.hostName]]);
-  const resolve = (value: string): string => resolved(value, (name) => own.get(name) ?? world.lookup(name));
-  own.set("CONTEXT_NAME", contextName === "" ? "default" : resolve(contextName));
-  readProperties(text, own, resolve, world);
-  const appenders = new Map(
-    elements(text, "appender").map((element) => [element.attributes.get("name") ?? "", element]),
-  );
-  const root = elements(text, "root").at(0);
-  const audit = elements(text, "logger").find(({ attributes }) => attributes.get("name") === AUDIT_LOGGER);
+  const reader = new LogbackReader(world);
+  reader.read(parseXml(xml));
   return {
-    file: fileOf(root, appenders, resolve),
-    auditFile: fileOf(audit, appenders, resolve),
-    level: parseLogLevel(resolve(root?.attributes.get("level") ?? "")) ?? null,
+    log: reader.target(SERVER_LOGGERS),
+    audit: reader.target(AUDIT_LOGGERS),
+    warnings: reader.warnings,
   };
 }
 
-/** Adds the values that a file defines, in its order, since later ones may refer to earlier ones. */
-function readProperties(
-  xml: string,
-  own: Map<string, string>,
-  resolve: (value: string) => string,
-  { hostName, now, readFile }: LogbackWorld,
-): void {
-  for (const { name, attributes } of elements(xml, "property|variable|timestamp|define")) {
-    const value = (key: string): string => resolve(attributes.get(key) ?? "");
-    if (attributes.has("file")) {
-      const properties = readFile(value("file")) ?? "";
-      for (const entry of parseJavaProperties(properties)) own.set(entry.key, resolve(entry.value));
-    } else if (name === "timestamp") {
-      const written = dateFormat(value("datePattern"));
-      if (written !== null) own.set(value("key"), written(now));
-    } else if (name === "define") {
-      if (/Host_?NamePropertyDefiner$/i.test(value("class"))) own.set(value("name"), hostName);
-    } else own.set(value("name"), value("value"));
+class LogbackReader {
+  readonly #world: LogbackWorld;
+  readonly #properties: Map<string, string>;
+  readonly #appenders = new Map<string, XmlElement>();
+  /** By name in lower case. A logger may be configured more than once. */
+  readonly #loggers = new Map<string, XmlElement[]>();
+  readonly warnings: string[] = [];
+  #includeCount = 0;
+
+  constructor(world: LogbackWorld) {
+    this.#world = world;
+    // Logback knows these two by itself.
+    this.#properties = new Map(Object.entries({ HOSTNAME: world.hostName, CONTEXT_NAME: "default" }));
   }
-}
 
-/** Returns all elements of the names, at any depth. An element does not contain others of its name. */
-function elements(xml: string, names: string): Element[] {
-  const pattern = new RegExp(
-    `<(${names})((?:\\s+[\\w.:-]+\\s*=\\s*(?:"[^"]*"|'[^']*'))*)\\s*(?:/>|>([^]*?)</\\1\\s*>)`,
-    "gi",
-  );
-  return [...xml.matchAll(pattern)].map(([, name, attributes, body = ""]) => ({
-    name: name.toLowerCase(),
-    attributes: new Map(
-      [...attributes.matchAll(/([\w.:-]+)\s*=\s*(?:"([^"]*)"|'([^']*)')/g)].map(([, key, one, other]) => [
-        key,
-        plainText(one ?? other),
-      ]),
-    ),
-    body,
-  }));
-}
+  /** Reads elements in order, since later ones may refer to the properties of earlier ones. */
+  read(root: XmlElement): void {
+    if (this.#attribute(root, "scan") === "true")
+      this.warnings.push('scan="true" is not supported: changes take effect at the next start');
+    for (const element of root.children) {
+      const { name } = element;
+      if (name === "appender") this.#appenders.set(this.#attribute(element, "name"), element);
+      else if (name === "root" || name === "logger") this.#addLogger(element);
+      else if (name === "include") this.#include(element);
+      else if (name === "contextname")
+        this.#properties.set("CONTEXT_NAME", this.#resolve(element.text.trim()));
+      else if (!HARMLESS.test(name) && !this.#define(element))
+        this.warnings.push(`<${name}> is not supported and ignored, with all that it contains`);
+    }
+  }
 
-function plainText(text: string): string {
-  const entities: Readonly<Record<string, string>> = { lt: "<", gt: ">", quot: '"', apos: "'", amp: "&" };
-  return text.replace(/&(lt|gt|quot|apos|amp);/g, (_, name: string) => entities[name]).trim();
-}
+  #addLogger(element: XmlElement): void {
+    const name = element.name === "root" ? "root" : this.#attribute(element, "name");
+    const key = name.toLowerCase();
+    if (key.startsWith("org.apache.zookeeper.") && !AUDIT_LOGGERS.includes(key))
+      this.warnings.push(`logger ${name} is ignored: Zabra has one logger for all of its lines`);
+    const elements = this.#loggers.get(key) ?? [];
+    elements.push(element);
+    this.#loggers.set(key, elements);
+  }
 
-/**
- * Replaces `${name}` and `${name:-default}`, from the innermost to the outermost. A name without a value
- * stays as it is written.
- */
-function resolved(text: string, find: Lookup): string {
-  let after = text;
-  for (let depth = 0; depth < 10; depth++) {
-    const before = after;
-    after = before.replace(
-      /\$\{([^${}]+?)(?::-([^{}]*))?\}/g,
-      (written, name: string, otherwise?: string) => find(name) ?? otherwise ?? written,
+  #include(element: XmlElement): void {
+    if (++this.#includeCount > includesMax)
+      throw new ZabraError(`more than ${includesMax} includes; check whether a file includes itself`);
+    const source = this.#readSource(element);
+    if (source === null) return;
+    let root: XmlElement;
+    try {
+      root = parseXml(source.text);
+    } catch (error) {
+      if (!(error instanceof ZabraError)) throw error;
+      return void this.warnings.push(`the included ${source.path} is ignored: ${error.message}`);
+    }
+    this.read(root);
+  }
+
+  /** Reads the file that an element refers to. Returns null, with a warning, if that fails. */
+  #readSource(element: XmlElement): { readonly path: string; readonly text: string } | null {
+    const url = this.#attribute(element, "url");
+    const path =
+      this.#attribute(element, "file") ||
+      this.#attribute(element, "resource") ||
+      (/^file:(?:\/\/(?=\/))?(.*)/.exec(url)?.[1] ?? "");
+    const text = path === "" ? null : this.#world.readFile(path);
+    if (text === null && this.#attribute(element, "optional") !== "true")
+      this.warnings.push(`<${element.name}> is ignored: ${path || "its URL"} cannot be read`);
+    return text === null ? null : { path, text };
+  }
+
+  /** Adds the properties that an element defines. Returns false if it is not a supported definition. */
+  #define(element: XmlElement): boolean {
+    const { name, attributes } = element;
+    const value = (key: string): string => this.#attribute(element, key);
+    if (name === "timestamp") {
+      const format = dateFormat(value("datePattern"));
+      if (format !== null) this.#properties.set(value("key"), format(this.#world.now));
+      return format !== null;
+    }
+    if (name === "define" && /Host_?NamePropertyDefiner$/i.test(value("class")))
+      this.#properties.set(value("name"), this.#world.hostName);
+    else if (name !== "property" && name !== "variable") return false;
+    else if (attributes.has("name")) this.#properties.set(value("name"), value("value"));
+    else
+      for (const entry of parseJavaProperties(this.#readSource(element)?.text ?? ""))
+        this.#properties.set(entry.key, this.#resolve(entry.value));
+    return true;
+  }
+
+  /** Returns the file and the level of a chain of loggers. The least filtered file is used. */
+  target(chain: readonly string[]): LogbackTarget {
+    const warnings: string[] = [];
+    const warn = (text: string): void => void warnings.push(text);
+    const loggers = chain.flatMap((name) => this.#loggers.get(name)?.toReversed() ?? []);
+    const levels = loggers.map((logger) => this.#levelOf(logger, warn));
+    const level = levels.find((each) => each !== null) ?? null;
+    const last = loggers.findIndex((logger) => this.#attribute(logger, "additivity") === "false");
+    const [used, ...others] = this.#fileAppenders(last === -1 ? loggers : loggers.slice(0, last + 1), warn)
+      .map((appender) => ({ appender, rank: this.#filterRank(appender) }))
+      .sort((a, b) => a.rank - b.rank);
+    if (used === undefined) return { file: null, level, warnings };
+    const usedName = this.#attribute(used.appender, "name");
+    for (const { appender } of others)
+      warn(
+        `appender ${this.#attribute(appender, "name")} is ignored: a log has one file, that of ${usedName}`,
+      );
+    // The level also applies to standard output, which must keep the lines of the start.
+    const threshold = LOG_LEVELS.at(used.rank) ?? "trace";
+    const rank = Math.max(
+      LOG_LEVELS.indexOf(level ?? "info"),
+      Math.min(LOG_LEVELS.indexOf(threshold), LOG_LEVELS.indexOf("info")),
     );
-    if (after === before) break;
+    if (LOG_LEVELS.indexOf(threshold) > rank)
+      warn(`appender ${usedName}: its threshold ${threshold} is ignored; set the level of <root> instead`);
+    const file = readFileAppender(used.appender, (text) => this.#resolve(text), warn);
+    return { file, level: level === null ? null : LOG_LEVELS[rank], warnings };
   }
-  return after;
-}
 
-/** Finds the first file among the appenders of a logger, also behind an AsyncAppender. */
-function fileOf(
-  logger: Element | undefined,
-  appenders: ReadonlyMap<string, Element>,
-  resolve: (text: string) => string,
-): RollingFileConfig | string | null {
-  let next = logger === undefined ? [] : [logger];
-  for (let depth = 0; depth < 3; depth++) {
-    next = next.flatMap(({ body }) =>
-      elements(body, "appender-ref").flatMap(
-        ({ attributes }) => appenders.get(attributes.get("ref") ?? "") ?? [],
-      ),
-    );
-    const found = next.find(({ attributes }) => attributes.get("class")?.endsWith("FileAppender") === true);
-    if (found !== undefined) return rollingFile(found, resolve);
+  #levelOf(logger: XmlElement, warn: (text: string) => void): LogLevel | null {
+    const child = logger.children.find(({ name }) => name === "level");
+    const text = child === undefined ? this.#attribute(logger, "level") : this.#attribute(child, "value");
+    const level = parseLogLevel(text) ?? null;
+    if (level === null && !/^(|inherited|null)$/i.test(text)) warn(`the unknown level ${text} is ignored`);
+    return level;
   }
-  return null;
-}
 
-function rollingFile(appender: Element, resolve: (text: string) => string): RollingFileConfig | string {
-  const value = (name: string): string | undefined => {
-    const found = elements(appender.body, name).at(0);
-    return found === undefined ? undefined : resolve(plainText(found.body));
-  };
-  const name = appender.attributes.get("name") ?? "";
-  const path = value("file");
-  if (path === undefined) return `its appender ${name} has no File`;
-  const olderPattern = value("fileNamePattern") ?? null;
-  const unset = /\$\{([^}]*)\}/.exec(`${path}${olderPattern}`)?.[1];
-  if (unset !== undefined) return `its appender ${name} needs a value for ${unset}`;
-  const rolls = appender.attributes.get("class")?.endsWith("RollingFileAppender") === true;
-  const olderFilesMax = Number(value("maxIndex") ?? olderFilesDefault);
-  return {
-    path,
-    pattern: value("pattern") ?? null,
-    fileBytesMax: rolls ? (bytesOf(value("maxFileSize")) ?? fileBytesDefault) : Infinity,
-    olderFilesMax: Number.isInteger(olderFilesMax) && olderFilesMax > 0 ? olderFilesMax : olderFilesDefault,
-    // Files that roll by time, or are compressed, have other names.
-    olderPattern:
-      olderPattern !== null && /^[^%]*%i[^%]*$/.test(olderPattern) && !/\.(gz|zip)$/.test(olderPattern)
-        ? olderPattern
-        : null,
-  };
-}
+  /** Returns the position in LOG_LEVELS of an appender's threshold. Any other filter ranks last. */
+  #filterRank({ children }: XmlElement): number {
+    const filter = children.find(({ name }) => name === "filter");
+    if (filter === undefined) return 0;
+    if (!this.#attribute(filter, "class").endsWith("ThresholdFilter")) return LOG_LEVELS.length;
+    const text = filter.children.find(({ name }) => name === "level")?.text ?? "";
+    return LOG_LEVELS.indexOf(parseLogLevel(this.#resolve(text.trim())) ?? "trace");
+  }
 
-/** Parses a size such as `10MB`. */
-function bytesOf(text: string | undefined): number | undefined {
-  const [, number, unit] = /^(\d+)\s*([KMG]?)B?$/i.exec(text ?? "") ?? [];
-  if (number === undefined) return undefined;
-  return Number(number) * 1024 ** ["", "K", "M", "G"].indexOf(unit.toUpperCase());
+  /** Returns the file appenders of loggers, also those behind an AsyncAppender. */
+  #fileAppenders(loggers: readonly XmlElement[], warn: (text: string) => void): XmlElement[] {
+    const files: XmlElement[] = [];
+    const namesIn = ({ children }: XmlElement): string[] =>
+      children.filter(({ name }) => name === "appender-ref").map((ref) => this.#attribute(ref, "ref"));
+    const names = new Set(loggers.flatMap(namesIn));
+    for (const name of names) {
+      const appender = this.#appenders.get(name);
+      const className = appender === undefined ? "" : this.#attribute(appender, "class");
+      if (appender === undefined) warn(`appender ${name} is not defined`);
+      else if (className.endsWith("FileAppender")) files.push(appender);
+      else if (className.endsWith("AsyncAppender")) {
+        for (const inner of namesIn(appender)) names.add(inner);
+        if (this.#filterRank(appender) > 0) warn(`appender ${name}: its filter is ignored`);
+      } else if (!className.endsWith("ConsoleAppender"))
+        warn(`appender ${name} is ignored: its class ${className} is not supported`);
+    }
+    return files;
+  }
+
+  #attribute({ attributes }: XmlElement, name: string): string {
+    return this.#resolve(attributes.get(name) ?? "");
+  }
+
+  /**
+   * Replaces `${name}` and `${name:-default}`, from the innermost to the outermost. A name without a value
+   * stays as it is written.
+   */
+  #resolve(text: string): string {
+    let after = text;
+    for (let depth = 0; depth < 10; depth++) {
+      if (after.length > valueLengthMax) throw new ZabraError(`a value exceeds ${valueLengthMax} characters`);
+      const before = after;
+      after = before.replace(
+        /\$\{([^${}]+?)(?::-([^{}]*))?\}/g,
+        (written, name: string, fallback?: string) =>
+          this.#properties.get(name) ?? this.#world.lookup(name) ?? fallback ?? written,
+      );
+      if (after === before) break;
+    }
+    return after;
+  }
 }

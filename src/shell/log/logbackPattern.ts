@@ -36,15 +36,21 @@ export function patternLayout(pattern: string): ((line: string) => string) | nul
     end = found.index + word.length;
     const part = word === "%%" ? (): string => "%" : partOf(name, option);
     if (part === null || text.includes("%")) return null;
-    parts.push(() => text, padded(part, Number(least ?? 0), Number(most ?? 0)));
+    const literal = unescaped(text);
+    parts.push(() => literal, padded(part, Number(least ?? 0), Number(most ?? 0)));
   }
-  const rest = pattern.slice(end);
+  const rest = unescaped(pattern.slice(end));
   if (rest.includes("%")) return null;
   return (line) => {
     const record = parseLogRecord(line);
     if (record === null) return line;
     return `${parts.map((part) => part(record)).join("")}${rest}${record.stack.slice(1)}${record.stack && "\n"}`;
   };
+}
+
+/** Parentheses group words in logback, so a pattern escapes the literal ones. */
+function unescaped(text: string): string {
+  return text.replace(/\\([()])/g, "$1");
 }
 
 function partOf(name: string, option: string | undefined): Part | null {

@@ -77,7 +77,8 @@ describe("a logback.xml beside zoo.cfg", () => {
         olderFilesMax: 4,
         olderPattern: join(logs, "old.%i.log"),
       },
-      level: "debug",
+      // The threshold of the appender is higher than the level of the root logger.
+      level: "info",
     });
     expect(loaded.config.audit.file).to.equal(null);
     expect(noticesOf(loaded)).to.deep.equal([
@@ -164,6 +165,105 @@ describe("a logback.xml beside zoo.cfg", () => {
     writeFileSync(file, `dataDir=${folder}/data\nclientPort=0\n`);
     writeFileSync(join(folder, "log4j.properties"), "log4j.rootLogger=INFO, ROLLINGFILE\n");
     expect(noticesOf(loadConfig({ file }))[0]).to.match(/^\/log4j\.properties is not followed; .*log\.file=/);
+  });
+
+  describe("with less common elements", () => {
+    const appender = (name: string, body = "", kind = "FileAppender"): string =>
+      `<appender name="${name}" class="ch.qos.logback.core.${kind}"><file>\${zookeeper.log.dir}/${name}.log</file>${body}</appender>`;
+    const rolling = (body: string): string => appender("a", body, "rolling.RollingFileAppender");
+    const refs = (...names: string[]): string =>
+      names.map((name) => `<appender-ref ref="${name}"/>`).join("");
+    const root = (...names: string[]): string => `<root level="INFO">${refs(...names)}</root>`;
+    const threshold =
+      '<filter class="ch.qos.logback.classic.filter.ThresholdFilter"><level>ERROR</level></filter>';
+    const loadBody = (body: string, lines: readonly string[] = []): LoadedConfig =>
+      load(`<?xml version="1.0"?>\n<!DOCTYPE configuration>\n<configuration>${body}</configuration>`, lines);
+
+    it("decodes CDATA, character references and comments in a pattern", () => {
+      const pattern = "<![CDATA[%d <%p> <!-- &lt; -->]]>&#32;&#x2d;<!-- no --> &amp;%m%n";
+      const { config, warnings } = loadBody(
+        appender("a", `<encoder><pattern>${pattern}</pattern></encoder>`) + root("a"),
+      );
+      expect([config.log.file?.pattern, warnings]).to.deep.equal(["%d <%p> <!-- &lt; --> - &%m%n", []]);
+    });
+
+    it("reads included files and resources", () => {
+      writeFileSync(join(folder, "more.xml"), `<included>${appender("a")}</included>`);
+      for (const source of [
+        `file="${folder}/more.xml"`,
+        'resource="more.xml"',
+        `url="file://${folder}/more.xml"`,
+      ]) {
+        const { config, warnings } = loadBody(
+          `<include ${source}/><include optional="true" file="no.xml"/>${root("a")}`,
+        );
+        expect([config.log.file?.path, warnings]).to.deep.equal([join(logs, "a.log"), []]);
+      }
+    });
+
+    it("takes the level and the file of the logger org.apache.zookeeper", () => {
+      const logger = `<logger name="org.apache.zookeeper" additivity="false"><level value="WARN"/>${refs("a")}</logger>`;
+      const { config, warnings } = loadBody(appender("a") + appender("b") + logger + root("b"));
+      expect([config.log.file?.path, config.log.level, warnings]).to.deep.equal([
+        join(logs, "a.log"),
+        "warn",
+        [],
+      ]);
+    });
+
+    it("uses the unfiltered one of two files and reports the other", () => {
+      const { config, warnings } = loadBody(
+        appender("errors", threshold) + appender("a") + root("errors", "a"),
+      );
+      expect(config.log.file?.path).to.equal(join(logs, "a.log"));
+      expect(warnings.join()).to.include("appender errors is ignored");
+    });
+
+    const byTime =
+      '<rollingPolicy class="x.TimeBasedRollingPolicy"><maxHistory>365</maxHistory></rollingPolicy>';
+    const reported: readonly (readonly [string, string, RegExp])[] = [
+      [
+        "an XML layout",
+        appender("a", '<encoder><layout class="x.XMLLayout"/></encoder>'),
+        /XMLLayout.*own format/,
+      ],
+      ["a JSON encoder", appender("a", '<encoder class="x.LogstashEncoder"/>'), /LogstashEncoder/],
+      ["rotation by time", rolling(byTime), /<maxhistory> 365.*10485760 bytes, and 7 older files/],
+      ["compression", rolling("<fileNamePattern>a.%i.gz</fileNamePattern>"), /a\.%i\.gz/],
+      ["an invalid size", rolling("<maxFileSize>1.5 GB</maxFileSize>"), /1\.5 GB.*10485760 bytes/],
+      ["append=false", appender("a", "<append>false</append>"), /<append> false/],
+      ["another charset", appender("a", "<encoder><charset>GBK</charset></encoder>"), /GBK/],
+      ["a threshold above INFO", appender("a", threshold), /threshold error is ignored/],
+      ["another filter", appender("a", '<filter class="x.LevelFilter"/>'), /LevelFilter/],
+      ["syslog", '<appender name="a" class="x.SyslogAppender"/>', /SyslogAppender is not supported/],
+      ["an undefined appender", "", /appender a is not defined/],
+      ["a condition", `<if condition="true"><then>${appender("a")}</then></if>`, /<if> is not supported/],
+      [
+        "a logger of one class",
+        '<logger name="org.apache.zookeeper.server" level="OFF"/>',
+        /logger .*server is ignored/,
+      ],
+      ["a missing include", '<include file="no.xml"/>', /no\.xml cannot be read/],
+      ["a missing properties file", '<property file="no.properties"/>', /no\.properties cannot be read/],
+      ["a file that includes itself", '<include resource="logback.xml"/>', /includes itself/],
+      ["malformed XML", "\n<appender>", /line 4: unexpected <\/configuration>/],
+      [
+        "a value that doubles repeatedly",
+        '<property name="x" value="${x}${x}"/>'.repeat(40),
+        /exceeds 10000/,
+      ],
+    ];
+    for (const [what, body, warning] of reported)
+      it(`reports ${what}`, () => {
+        const { warnings } = loadBody(body + root("a"));
+        expect(warnings.filter((text) => text.includes("logback.xml")).join()).to.match(warning);
+      });
+
+    it("reports the retention of the audit log only if that log is on", () => {
+      const body = `${rolling(byTime)}<logger name="org.apache.zookeeper.audit.Slf4jAuditLogger">${refs("a")}</logger>`;
+      expect(loadBody(body).warnings).to.deep.equal([]);
+      expect(loadBody(body, ["audit.enable=true"]).warnings.join()).to.include("<maxhistory> 365");
+    });
   });
 
   it("refuses an unknown form", () => {

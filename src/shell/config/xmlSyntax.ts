@@ -1,0 +1,57 @@
+import { ZabraError } from "../../core/zabraError.ts";
+
+/** An element of an XML document. */
+export interface XmlElement {
+  /** In lower case. */
+  readonly name: string;
+  readonly attributes: ReadonlyMap<string, string>;
+  readonly children: XmlElement[];
+  /** The element's own text and CDATA sections, with references decoded. */
+  text: string;
+}
+
+const depthMax = 100;
+const entities = new Map(Object.entries({ lt: "<", gt: ">", quot: '"', apos: "'", amp: "&" }));
+
+/** Comment or declaration, CDATA, end tag, start tag, or text. Each alternative consumes input. */
+const TOKEN =
+  /<!--[^]*?-->|<\?[^]*?\?>|<!DOCTYPE[^>[]*(?:\[[^\]]*\]\s*)?>|<!\[CDATA\[([^]*?)\]\]>|<\/([\w.:-]+)\s*>|<([\w.:-]+)((?:\s+[\w.:-]+\s*=\s*(?:"[^"]*"|'[^']*'))*)\s*(\/?)>|([^<]+)/y;
+const ATTRIBUTE = /([\w.:-]+)\s*=\s*(?:"([^"]*)"|'([^']*)')/g;
+
+/**
+ * Parses the XML of a configuration file and returns its root element. Entities of a DTD are not supported.
+ * Throws a ZabraError that names the line.
+ */
+export function parseXml(xml: string): XmlElement {
+  const document: XmlElement = { name: "", attributes: new Map(), children: [], text: "" };
+  const open = [document];
+  let offset = 0;
+  const fail = (reason: string): never => {
+    throw new ZabraError(`line ${xml.slice(0, offset).split("\n").length}: ${reason}`);
+  };
+  const decode = (text: string): string =>
+    text.replace(/&(#?)(\w+);/g, (reference, isNumber: string, name: string) => {
+      const code = isNumber === "" ? NaN : Number(`0${name}`);
+      if (code <= 0x10ffff) return String.fromCodePoint(code);
+      return entities.get(name) ?? fail(`unknown entity ${reference}`);
+    });
+  for (; offset < xml.length; offset = TOKEN.lastIndex) {
+    TOKEN.lastIndex = offset;
+    const [, cdata, endName, name, written, slash, text] = TOKEN.exec(xml) ?? fail("malformed XML tag");
+    const parent = open[open.length - 1];
+    if (endName !== undefined) {
+      if (endName.toLowerCase() !== parent.name) fail(`unexpected </${endName}>`);
+      open.pop();
+    } else if (name !== undefined) {
+      const attributes = new Map<string, string>();
+      for (const [, key, double, single] of written.matchAll(ATTRIBUTE))
+        attributes.set(key, decode(double ?? single).trim());
+      const element = { name: name.toLowerCase(), attributes, children: [], text: "" };
+      if (parent.children.push(element) > 1 && parent === document)
+        fail(`<${name}> is outside the root element`);
+      if (slash === "" && open.push(element) > depthMax) fail("elements are nested too deeply");
+    } else parent.text += cdata ?? decode(text ?? "");
+  }
+  if (open.length > 1) fail(`<${open[open.length - 1].name}> is not closed`);
+  return document.children.at(0) ?? fail("no XML element found");
+}
