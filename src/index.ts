@@ -75,9 +75,13 @@ export interface StartedServer {
 }
 
 /**
- * Starts a server in this process. The promise resolves when the server accepts writes. It rejects with an
- * Error whose message names the key, file or port at fault. Several servers may run in one process. A failed
- * server never ends the process.
+ * Starts a server in this process. The promise resolves when a standalone server accepts writes. It rejects
+ * with an Error whose message names the key, file or port at fault. Several servers may run in one process. A
+ * failed server never ends the process.
+ *
+ * With `server.N` in `config`, the promise resolves once the member listens, possibly without a quorum, so
+ * that you can start members one after the other. To wait for the quorum, `connect` a client or poll
+ * `/readyz`.
  */
 export async function startServer(options: StartOptions = {}): Promise<StartedServer> {
   const given = startOptions("startServer", options, optionKinds);

@@ -88,7 +88,7 @@ function benchStop(): AbortSignal {
   return stopped.signal;
 }
 
-/** These commands run until they are stopped. A parent that does not read their output must not block that. */
+/** These commands run until they are stopped. A parent that reads no output must not block the stop. */
 const services = new Set(["dev", "ensemble", "console"]);
 const words = process.argv.slice(2);
 const isService = services.has(words.find((word) => !word.startsWith("-")) ?? "");

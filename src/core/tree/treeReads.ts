@@ -162,6 +162,19 @@ export class TreeReads {
     return this.nodes.size + 1;
   }
 
+  /** Counts the znodes with more than `limitBytes` of data and names the largest. Null if there are none. */
+  findDataAbove(limitBytes: number): { count: number; largestPath: string; largestBytes: number } | null {
+    const { data, names, slotCount } = this.nodes;
+    let count = 0;
+    let largest = noNode;
+    for (let slot = 0; slot < slotCount; slot++) {
+      if (data.lengthOf(slot) <= limitBytes || !names.isUsed(slot)) continue;
+      if (count++ === 0 || data.lengthOf(slot) > data.lengthOf(largest)) largest = slot;
+    }
+    if (count === 0) return null;
+    return { count, largestPath: names.pathOf(largest) || "/", largestBytes: data.lengthOf(largest) };
+  }
+
   /** Number of descendants at all depths, as getAllChildrenNumber counts them. */
   allChildrenNumber(path: string): number {
     // Apache's map has the root under "" and "/", so the result for "" includes "/"

@@ -2,6 +2,7 @@ import type { Socket } from "node:net";
 import { errorText } from "../../core/thrown.ts";
 import type { OpenPorts } from "./openHttpPorts.ts";
 import type { OperationsSource } from "../http/operationsSource.ts";
+import { logStarted } from "../running/zooKeeperLogLines.ts";
 import { clearTimeout, setTimeout } from "../../node/realTime.ts";
 
 /**
@@ -34,6 +35,7 @@ export class Operations {
 
   /** The start is over. */
   started(): void {
+    logStarted(this.#source, this.#source.health().clients.address);
     if (this.#isAutomatic) void this.opened();
   }
 

@@ -7,10 +7,12 @@ import type { ServerMode } from "../../core/stats/serverView.ts";
 import type { PreparedState } from "../../core/storage/storage.ts";
 import type { ServerDisk } from "../disk/serverDisk.ts";
 import type { MemoryGuard } from "../limits/memoryGuard.ts";
+import { checkOversizedZnodes } from "../limits/oversizedZnodes.ts";
 import type { ClientDoor } from "../net/clientDoor.ts";
 import type { Machines, ServerContext } from "../running/serverContext.ts";
 import type { TestSeams } from "./testSeams.ts";
 import type { DueTimer } from "../running/dueTimer.ts";
+import { logRoleEstablished } from "../running/zooKeeperLogLines.ts";
 import { OperatorsView } from "../views/operatorsView.ts";
 
 /** The parts of a server that its roles use. */
@@ -32,6 +34,7 @@ export class ServingRole {
   readonly #options: ServerOptions;
   readonly #startedMs: number;
   #view: OperatorsView | null = null;
+  #lastSizeWarning: string | undefined;
 
   /** @param startedMs When the server was started, on the monotonic clock. */
   constructor(parts: RoleParts, options: ServerOptions, startedMs: number) {
@@ -63,7 +66,17 @@ export class ServingRole {
     if (mode === "leader" && config.ensemble?.leaderServes === false)
       log.info("leading without clients of its own (leaderServes=no)");
     else clients.open(core, view);
+    logRoleEstablished(context, mode);
+    this.#warnOfOversizedZnodes(core);
     return core;
+  }
+
+  /** Checked for each role, because the data may also come from a leader or from a restore. */
+  #warnOfOversizedZnodes({ tree }: ZooKeeperServer): void {
+    const { config, log } = this.#parts.context;
+    const warning = checkOversizedZnodes(tree, config.limits.juteMaxBufferBytes)?.text;
+    if (warning !== undefined && warning !== this.#lastSizeWarning) log.warn(warning);
+    this.#lastSizeWarning = warning;
   }
 
   /** The role is over. Its client connections are already closed. */

@@ -16,6 +16,8 @@ export interface DataPlace {
   readonly isMember: boolean;
   /** In bytes, with the extra size. */
   readonly juteLengthMax: number;
+  /** jute.maxbuffer in bytes, and whether it comes from a configuration rather than being assumed. */
+  readonly maxBuffer: { readonly bytes: number; readonly isKnown: boolean };
   readonly trustEmptySnapshot: boolean;
   readonly datadirAutocreate: boolean;
   readonly dbAutocreate: boolean;
@@ -41,6 +43,7 @@ export function placeOfConfig(config: ServerConfig, words: string): DataPlace {
     ...foldersOf(disk.dataDir, disk.dataLogDir),
     isMember: ensemble !== null,
     juteLengthMax: limits.juteMaxBufferBytes + limits.juteMaxBufferExtraBytes,
+    maxBuffer: { bytes: limits.juteMaxBufferBytes, isKnown: true },
     trustEmptySnapshot: disk.snapshotTrustEmpty,
     datadirAutocreate: disk.datadirAutocreate,
     dbAutocreate: disk.dbAutocreate,
@@ -65,6 +68,7 @@ export function placeOfFolder(path: string, logs: string | undefined): DataPlace
     ...foldersOf(dataDir, dataLogDir),
     isMember: ["acceptedEpoch", "currentEpoch"].some((name) => existsSync(join(dataDir, "version-2", name))),
     juteLengthMax: limits.juteMaxBufferBytes + limits.juteMaxBufferExtraBytes,
+    maxBuffer: { bytes: limits.juteMaxBufferBytes, isKnown: false },
     trustEmptySnapshot: false,
     datadirAutocreate: true,
     dbAutocreate: true,

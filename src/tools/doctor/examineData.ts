@@ -2,6 +2,7 @@ import { errorText } from "../../core/thrown.ts";
 import { ownerText } from "../../shell/disk/folderOwner.ts";
 import { userOfFolder } from "../../shell/disk/folderLock.ts";
 import { nodeFileSystem } from "../../shell/disk/nodeFileSystem.ts";
+import { checkOversizedZnodes } from "../../shell/limits/oversizedZnodes.ts";
 import { wallMs } from "../../node/realTime.ts";
 import { clockFindings } from "./clockFindings.ts";
 import type { DataPlace } from "./dataPlace.ts";
@@ -89,6 +90,7 @@ async function judge(
   }
   findings.push(...warningFindings(start, isRunning), ...olderDamage(logs, start));
   if (start.unfitZxid !== null) findings.push(digestFinding(start.unfitZxid, isRunning, place));
+  findings.push(...sizeFindings(start, place));
   if (place.isMember) findings.push(...epochFindings(place));
   return { findings: [...findings, ...clocks], state: keptText(start), repair: null, start };
 }
@@ -103,6 +105,14 @@ function digestFinding(zxid: string, isRunning: boolean, { digestCommand }: Data
       ? `compare the digests of all members, and restore a backup where they differ; here: ${digestCommand}`
       : "take the folder of another member or a backup; zabra restore shows what differs before it changes anything",
   };
+}
+
+/** Without a configuration, the server may well have a higher limit than the default that is assumed. */
+function sizeFindings({ tree }: Rehearsal, { maxBuffer }: DataPlace): Finding[] {
+  const notice = checkOversizedZnodes(tree, maxBuffer.bytes);
+  if (notice === null) return [];
+  const weight = maxBuffer.isKnown ? "todo" : "note";
+  return [{ kind: "configuration", weight, cause: notice.reason, loss: "nothing", next: notice.advice }];
 }
 
 /** A start writes a missing epoch itself, from the newest transaction. */

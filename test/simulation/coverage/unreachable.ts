@@ -10,6 +10,7 @@ export const unreachable: Readonly<Record<string, Readonly<Record<string, readon
     "storage/logWriter.ts": ["hasGathered"],
     "storage/storage.ts": ["hasGathered"],
     "throttle/outstandingRequests.ts": ["globalOutstandingLimitShare"],
+    "tree/treeReads.ts": ["findDataAbove"],
   },
   "Only four-letter commands, the AdminServer, metrics or unit tests read it": {
     "election/fastLeaderElection.ts": ["state", "logicalClock"],

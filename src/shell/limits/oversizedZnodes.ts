@@ -1,0 +1,21 @@
+import type { Tree } from "../../core/tree/tree.ts";
+import { Notice } from "../../core/zabraError.ts";
+
+/** Room for the path, the ACL and the headers of a request, beside its data. */
+const requestOverheadBytes = 64 * 1024;
+
+/**
+ * Returns a warning if znodes hold more data than jute.maxbuffer allows, or null. The data was written under
+ * a higher limit, usually one that was set in a start script that is no longer used.
+ */
+export function checkOversizedZnodes(tree: Tree, maxBufferBytes: number): Notice | null {
+  const found = tree.findDataAbove(maxBufferBytes);
+  if (found === null) return null;
+  const { count, largestPath, largestBytes } = found;
+  return new Notice(
+    "warn",
+    `${count === 1 ? "1 znode is" : `${count} znodes are`} larger than jute.maxbuffer (${maxBufferBytes} bytes); ` +
+      `the largest is ${largestPath} with ${largestBytes} bytes. A client that writes that much is disconnected`,
+    `set jute.maxbuffer to its previous value on all servers, or to at least ${largestBytes + requestOverheadBytes}`,
+  );
+}
