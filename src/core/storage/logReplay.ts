@@ -65,6 +65,7 @@ export async function replayLogs(
     }
     if (newest && neverWritten(scan)) await fileSystem.remove(path);
   }
+  order.reportIgnored();
   return { lastZxid: order.last, txnCount: order.count };
 }
 

@@ -28,6 +28,9 @@ export class ZxidOrder {
   readonly #snapshot: bigint;
   readonly #warn: RecoveryEvents["warn"];
   #seen: bigint | null = null;
+  /** Describes the first ignored transaction. */
+  #firstLate = "";
+  #lateCount = 0;
 
   constructor(snapshot: bigint, warn: RecoveryEvents["warn"]) {
     this.#snapshot = snapshot;
@@ -90,8 +93,16 @@ export class ZxidOrder {
    */
   #repeated(zxid: bigint, before: bigint, type: number, path: string, offset: number): void {
     if (zxid === before && type === OpCode.error) return;
+    if (this.#lateCount++ > 0) return;
+    this.#firstLate = `log ${path} at offset ${offset}: transaction ${formatHex(zxid)} comes after ${formatHex(before)} and is ignored`;
+  }
+
+  /** Logs one warning for all transactions that were ignored. Call it after the last log. */
+  reportIgnored(): void {
+    if (this.#lateCount === 0) return;
+    const others = this.#lateCount === 1 ? "" : `, like ${this.#lateCount - 1} more`;
     this.#warn(
-      `log ${path} at offset ${offset}: transaction ${formatHex(zxid)} comes after ${formatHex(before)} and is ignored`,
+      `${this.#firstLate}${others}. ZooKeeper 3.8.4 logs transactions twice after a NullPointerException in syncWithLeader`,
       { code: "LATE_TRANSACTION" },
     );
   }

@@ -112,7 +112,7 @@ const warningForms: Readonly<Record<StartWarning["code"], FindingForm>> = {
   LATE_TRANSACTION: {
     kind: "member",
     weight: "todo",
-    loss: "not known: logs of two servers, or of one server at two times, seem to be mixed",
+    loss: "nothing if ZooKeeper logged them twice; otherwise not known: logs of two servers, or of one server at two times, seem to be mixed",
     next: "compare the znodes with another member or a backup before you rely on this folder",
   },
   DAMAGED_SNAPSHOT: {

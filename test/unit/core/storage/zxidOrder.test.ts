@@ -20,6 +20,7 @@ function feed(snapshot: bigint, ...zxids: (bigint | [bigint, number])[]): string
       out.push(error.code);
     }
   }
+  order.reportIgnored();
   return `${out.join(" ")} | ${order.last.toString(16)} | ${warnings.length} warnings`;
 }
 
@@ -44,6 +45,11 @@ describe("ZxidOrder", () => {
     ],
     ["takes Apache's second error under one zxid", feed(0n, 1n, [1n, -1], 2n), "1 - 2 | 2 | 0 warnings"],
     ["leaves out what stands too late, with a warning", feed(0n, 1n, 2n, 1n, 3n), "1 2 - 3 | 3 | 1 warnings"],
+    [
+      "warns once about many transactions that were logged twice",
+      feed(0n, 1n, 2n, 1n, 2n, 3n, 2n, 3n, 4n),
+      "1 2 - - 3 - - 4 | 4 | 1 warnings",
+    ],
   ];
   for (const [what, found, expected] of cases) it(what, () => expect(found).to.equal(expected));
 });
