@@ -164,7 +164,9 @@ export const data: OptionKind = {
 
 /** Versions have 32 bits, and go on below zero after 2^31 changes. */
 const isVersion = (value: unknown): boolean =>
-  typeof value === "number" ? (value | 0) === value : typeof value === "string" && /^-?\d{1,9}$/.test(value);
+  typeof value === "number"
+    ? (value | 0) === value
+    : typeof value === "string" && /^-?\d{1,10}$/.test(value) && isVersion(Number(value));
 
 /** The version of a znode's data. */
 export const version: OptionKind = { takes: isVersion, write: "a whole number, such as stat.version" };

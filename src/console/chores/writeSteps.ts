@@ -126,7 +126,7 @@ function aclStep(change: Extract<Change, { kind: "acl" }>): Step {
       const now = found ?? [];
       // The server writes the logins of the session in place of `auth`.
       const isAlike = isSameAcl(now, acl) || isHiddenAcl(now) || acl.some(({ id }) => id.scheme === "auth");
-      return stat.aversion === version + 1 && isAlike;
+      return stat.aversion === ((version + 1) | 0) && isAlike;
     },
   };
 }

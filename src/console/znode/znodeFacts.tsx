@@ -42,7 +42,7 @@ export function ZnodeFacts({
       </Fact>
       <Fact name="Children">
         {stat.numChildren === 0 ? "None" : counted(stat.numChildren, "znode")}
-        {stat.cversion > 0 && (
+        {stat.cversion !== 0 && (
           <small>
             last one came or went by transaction <Zxid id={stat.pzxid} />
           </small>

@@ -67,10 +67,10 @@ export const emptyZnode: Znode = {
 
 /**
  * Returns the number of children that a znode ever had, which is the next sequence number. Clients see that
- * of created and deleted ones.
+ * of created and deleted ones, which wraps around 32 bits after 2^30 children.
  */
 export function createdOf({ cversion, numChildren }: Stat): number {
-  return (cversion + numChildren) / 2;
+  return (cversion + numChildren) >>> 1;
 }
 
 const namesBytesMax = 2 ** 31 - 1;
