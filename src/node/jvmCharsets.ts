@@ -1,5 +1,5 @@
 import { TextDecoder } from "node:util";
-import type { JvmCharset } from "../core/java/jvmCharset.ts";
+import { usAscii, type JvmCharset } from "../core/java/jvmCharset.ts";
 
 /** The lowest and the highest value of each byte of a sequence. */
 type Sequence = readonly (readonly [number, number])[];
@@ -15,7 +15,9 @@ function fromDecoder(name: string, label = name, sequences = [oneByte]): JvmChar
   const decode = (bytes: Uint8Array): string => {
     const decoder = new TextDecoder(label);
     // Without `stream`, some versions of Node decode windows-1252 as ISO-8859-1.
-    return decoder.decode(bytes, { stream: true }) + decoder.decode();
+    const text = decoder.decode(bytes, { stream: true }) + decoder.decode();
+    // Node decodes the unassigned bytes of a Windows charset as control characters.
+    return label.startsWith("windows-") ? text.replace(/[\x80-\x9f]/g, "\ufffd") : text;
   };
   return { name, decode, encodeUnit: (unit) => (codes ??= invert(decode, sequences)).get(unit) };
 }
@@ -33,7 +35,8 @@ function invert(decode: JvmCharset["decode"], sequences: readonly Sequence[]): M
     const bytes = Buffer.alloc(candidates.length * stride, "\n");
     for (const [i, code] of candidates.entries()) bytes.writeUIntBE(code, i * stride, sequence.length);
     for (const [i, text] of decode(bytes).split("\n").entries())
-      if (text.length === 1 && !codes.has(text.charCodeAt(0))) codes.set(text.charCodeAt(0), candidates[i]);
+      if (text.length === 1 && text !== "\ufffd" && !codes.has(text.charCodeAt(0)))
+        codes.set(text.charCodeAt(0), candidates[i]);
   }
   return codes;
 }
@@ -82,4 +85,18 @@ export function legacyCharsets(): readonly JvmCharset[] {
     fromDecoder("Big5", "big5", [twoBytes]),
   ].filter(isSupported);
   return charsets;
+}
+
+/** Returns the charset with this Java name or usual alias; undefined for UTF-8 and for unknown charsets. */
+export function findCharset(name: string): JvmCharset | undefined {
+  const normalize = (text: string): string =>
+    text
+      .toLowerCase()
+      .replace(/^(x-)?(windows|cp|ms)|[^a-z\d]/g, "")
+      .replace(/^latin1$/, "iso88591")
+      .replace(/^(932|sjis|shiftjis)$/, "31j");
+  const key = normalize(name);
+  if (key === "utf8") return undefined;
+  if (/^((us)?ascii|ansix341968)$/.test(key)) return usAscii;
+  return legacyCharsets().find((charset) => normalize(charset.name) === key);
 }

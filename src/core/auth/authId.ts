@@ -10,6 +10,20 @@ export interface AuthId {
   readonly id: string;
 }
 
+/**
+ * Marks the digest identity with the same id as an alias: the same credentials in another JVM charset. An
+ * alias matches ACLs, but is never stored in one, because such a charset may drop most of a password. The
+ * mark is an identity of its own, so that it reaches the leader with a forwarded request.
+ */
+export const aliasScheme = "digest-alias";
+
+/** Returns the identities without aliases and their marks. */
+export function withoutAliases(ids: readonly AuthId[]): readonly AuthId[] {
+  if (!ids.some(({ scheme }) => scheme === aliasScheme)) return ids;
+  const aliases = new Set(ids.filter(({ scheme }) => scheme === aliasScheme).map(({ id }) => id));
+  return ids.filter(({ id }) => !aliases.has(id));
+}
+
 /** Most identities of one connection. Each check of a permission may have to look at all of them. */
 export const authIdsMax = 1000;
 /** Most UTF-16 units in all ids of one connection. A single auth packet may have a megabyte. */

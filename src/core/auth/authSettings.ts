@@ -1,3 +1,5 @@
+import type { JvmCharset } from "../java/jvmCharset.ts";
+
 /** A class that a property `zookeeper.authProvider.*` names. */
 export interface RegisteredProvider {
   /** The property or the zoo.cfg key that names the class; only used in messages. */
@@ -38,6 +40,10 @@ export interface AuthSettings {
   readonly enforceAuthEnabled: boolean;
   /** enforce.auth.schemes, split by `splitAtCommas`; empty if it is not set. */
   readonly enforceAuthSchemes: readonly string[];
+  /** file.encoding: the charset in which digest credentials are decoded; UTF-8 if absent. */
+  readonly jvmCharset?: JvmCharset | undefined;
+  /** Returns the charsets besides UTF-8 and US-ASCII in which a JVM may have decoded them. */
+  readonly legacyCharsets?: () => readonly JvmCharset[];
 }
 
 /** Apache's defaults: ip and digest, nothing enforced, no super user. */

@@ -1,6 +1,6 @@
 import { ErrorCode } from "../../../protocol/errors.ts";
 import type { ACL } from "../../../protocol/records/client.ts";
-import type { AuthId } from "./authId.ts";
+import { withoutAliases, type AuthId } from "./authId.ts";
 import type { AuthProvider } from "./providers/authProvider.ts";
 
 /**
@@ -37,7 +37,7 @@ function expandAuth(
   into: ACL[],
 ): boolean {
   const before = into.length;
-  for (const { scheme, id } of ids) {
+  for (const { scheme, id } of withoutAliases(ids)) {
     if (providers.get(scheme)?.authenticated === true) into.push({ perms, id: { scheme, id } });
   }
   return into.length > before;

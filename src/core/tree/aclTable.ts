@@ -27,9 +27,32 @@ export class AclTable {
   #lastId = 0;
   /** The last ACL used. Most creates of a client have the same one. */
   #recent: AclEntry | null = null;
+  /** The number of entries with each digest id. Null until `hasDigestId` needs it. */
+  #digestIds: Map<string, number> | null = null;
 
   get size(): number {
     return this.#entryById.size;
+  }
+
+  hasDigestId(id: string): boolean {
+    if (this.#digestIds === null) {
+      this.#digestIds = new Map();
+      for (const { acl } of this.#entryById.values()) this.#countDigestIds(acl, 1);
+    }
+    return this.#digestIds.has(id);
+  }
+
+  #countDigestIds(acl: readonly ACL[], change: number): void {
+    const counts = this.#digestIds;
+    if (counts === null) return;
+    for (const {
+      id: { scheme, id },
+    } of acl) {
+      if (scheme !== "digest" || id === null) continue;
+      const count = (counts.get(id) ?? 0) + change;
+      if (count > 0) counts.set(id, count);
+      else counts.delete(id);
+    }
   }
 
   /** Returns the number of the ACL and counts one more use. Null stands for the open ACL. */
@@ -46,6 +69,7 @@ export class AclTable {
       entry = { id: ++this.#lastId, acl, key, uses: 0 };
       this.#entryById.set(entry.id, entry);
       this.#entryByKey.set(key, entry);
+      this.#countDigestIds(acl, 1);
     }
     entry.uses++;
     this.#recent = entry;
@@ -71,6 +95,7 @@ export class AclTable {
     entry.uses--;
     if (entry.uses > 0) return;
     this.#entryById.delete(id);
+    this.#countDigestIds(entry.acl, -1);
     if (this.#entryByKey.get(entry.key) === entry) this.#entryByKey.delete(entry.key);
   }
 
@@ -101,6 +126,7 @@ export class AclTable {
       if (this.#entryByKey.get(entry.key) === entry) this.#entryByKey.delete(entry.key);
     }
     this.#recent = null;
+    this.#digestIds = null;
   }
 
   clear(): void {
@@ -108,6 +134,7 @@ export class AclTable {
     this.#entryByKey.clear();
     this.#lastId = 0;
     this.#recent = null;
+    this.#digestIds = null;
   }
 
   /** Writes part 3 of a snapshot: an int count, then a long id and a vector<ACL> for each entry. */

@@ -68,6 +68,11 @@ export class DataTree extends TreeReads {
     return this.#dataSize + 1;
   }
 
+  /** Whether the ACL of any znode names this identity of the scheme digest. */
+  hasDigestId(id: string): boolean {
+    return this.acls.hasDigestId(id);
+  }
+
   // ---- changes
 
   /**

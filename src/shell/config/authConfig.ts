@@ -1,3 +1,4 @@
+import { findCharset } from "../../node/jvmCharsets.ts";
 import { describe, type Settings } from "./typedValues.ts";
 
 /** Authentication schemes that exist here. */
@@ -11,6 +12,8 @@ export interface AuthConfig {
   readonly schemes: ReadonlySet<AuthProviderScheme>;
   /** Java's name of the hash, such as SHA1 or SHA-256. */
   readonly digestAlg: string;
+  /** `-Dfile.encoding`, the charset in which digest credentials are decoded. */
+  readonly fileEncoding: string | undefined;
   /** Secret: `super:<hash>`. */
   readonly superDigest: string | undefined;
   readonly x509SuperUser: string | undefined;
@@ -57,6 +60,7 @@ export function buildAuth(settings: Settings, ports: CertificatePorts): AuthConf
     enableEagerAclCheck: settings.boolean("enableEagerACLCheck"),
     schemes,
     digestAlg: settings.text("DigestAuthenticationProvider.digestAlg", "SHA1"),
+    fileEncoding: fileEncoding(settings),
     superDigest: settings.text("DigestAuthenticationProvider.superDigest"),
     x509SuperUser: settings.text("X509AuthenticationProvider.superUser"),
     saslSuperUsers: superUsers(settings),
@@ -66,6 +70,17 @@ export function buildAuth(settings: Settings, ports: CertificatePorts): AuthConf
     ...enforceAuth(settings, schemes),
     allowSaslFailedClients: settings.boolean("allowSaslFailedClients"),
   };
+}
+
+function fileEncoding(settings: Settings): string | undefined {
+  const found = settings.properties.get("file.encoding");
+  if (found === undefined || /^utf-?8$/i.test(found.value)) return undefined;
+  if (findCharset(found.value) !== undefined) return found.value;
+  settings.notices.warn(
+    `${describe("file.encoding", found)}: unknown charset, so digest credentials are decoded as UTF-8`,
+    "use a name such as US-ASCII, ISO-8859-1 or windows-1252",
+  );
+  return undefined;
 }
 
 /**

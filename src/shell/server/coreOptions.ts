@@ -10,6 +10,7 @@ import {
 } from "../../core/auth/authSettings.ts";
 import { RequiredLogin } from "../../core/auth/requiredLogin.ts";
 import { SaslNegotiation, type SaslOptions } from "../../core/auth/sasl/saslNegotiation.ts";
+import { findCharset, legacyCharsets } from "../../node/jvmCharsets.ts";
 import { nodeHashFunctions } from "../../node/nodeHashFunctions.ts";
 import { saslPasswords } from "../config/jaasFile.ts";
 import type { Guest } from "../quorum/guest.ts";
@@ -132,6 +133,8 @@ function authSettings({ auth }: ServerConfig, saslEnabled: boolean): AuthSetting
     skipAcl: auth.skipAcl,
     digestEnabled: auth.schemes.has("digest"),
     digestAlg: auth.digestAlg,
+    jvmCharset: auth.fileEncoding === undefined ? undefined : findCharset(auth.fileEncoding),
+    legacyCharsets,
     superDigest: auth.superDigest ?? null,
     x509SuperUser: auth.x509SuperUser ?? null,
     saslSuperUsers: auth.saslSuperUsers,

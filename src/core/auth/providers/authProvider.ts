@@ -5,6 +5,8 @@ export interface AuthConnection {
   /** Address of the client as text. */
   readonly remoteAddress: string;
   readonly authIds: readonly AuthId[];
+  /** The tree, whose ACLs may have digest ids that a JVM with another charset has computed. */
+  readonly acls?: { hasDigestId(id: string): boolean };
 }
 
 /** The counter that a decision of the scheme ensemble raises, as `ServerMetrics` names it. */
@@ -22,6 +24,8 @@ export type AuthResult =
       readonly add: AuthId[];
       readonly metric?: EnsembleAuthMetric;
       readonly isWrongSuper?: boolean;
+      /** The charset, other than the configured one, in which an ACL has these credentials. */
+      readonly legacyCharset?: string;
     }
   | { readonly ok: false; readonly silent?: boolean; readonly metric?: EnsembleAuthMetric };
 

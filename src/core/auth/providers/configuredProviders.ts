@@ -19,7 +19,7 @@ export function createProviders(
   settings: AuthSettings,
   digests: HashFunctions,
 ): ReadonlyMap<string, AuthProvider> {
-  const digest = (): AuthProvider => new DigestProvider(digests, settings.digestAlg, settings.superDigest);
+  const digest = (): AuthProvider => new DigestProvider(digests, settings);
   const providers = new Map<string, AuthProvider>([["ip", ipProvider]]);
   if (settings.digestEnabled) providers.set("digest", digest());
   for (const registered of settings.registeredProviders) {

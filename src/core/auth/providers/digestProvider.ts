@@ -1,8 +1,13 @@
-import type { AuthId } from "../authId.ts";
+import { aliasScheme, type AuthId } from "../authId.ts";
+import type { AuthSettings } from "../authSettings.ts";
+import { bytesPerUnitMax, encodeInto, usAscii } from "../../java/jvmCharset.ts";
 import { ZabraError } from "../../zabraError.ts";
 import { decodeUtf8, encodeUtf8 } from "../charsets.ts";
 import { base64, type HashFunctions } from "../hashFunctions.ts";
 import { authRefused, type AuthConnection, type AuthProvider, type AuthResult } from "./authProvider.ts";
+
+/** Longer credentials are not tried in other charsets, each of which costs two hashes. */
+const legacyBytesMax = 1024;
 
 /**
  * Users who prove themselves by `<user>:<password>`. Their id is `<user>:<base64 of the hash of that text>`.
@@ -14,13 +19,14 @@ export class DigestProvider implements AuthProvider {
   readonly matchesEqual = true;
   readonly #digests: HashFunctions;
   readonly #algorithm: string;
-  readonly #superDigest: string | null;
+  readonly #settings: AuthSettings;
 
   /** Throws if the hash function is not available. Apache does not start then either. */
-  constructor(digests: HashFunctions, algorithm: string, superDigest: string | null) {
+  constructor(digests: HashFunctions, settings: AuthSettings) {
+    const algorithm = settings.digestAlg;
     this.#digests = digests;
     this.#algorithm = algorithm;
-    this.#superDigest = superDigest;
+    this.#settings = settings;
     try {
       digests.digest(algorithm, new Uint8Array(0));
     } catch {
@@ -57,18 +63,56 @@ export class DigestProvider implements AuthProvider {
    */
   authenticate(data: Uint8Array | null, connection: AuthConnection): AuthResult {
     if (data === null) return authRefused;
-    const text = decodeUtf8(data);
-    // The text is encoded again, because ill-formed bytes have become U+FFFD, and those are hashed.
-    const hash = this.#digests.digest(this.#algorithm, encodeUtf8(text));
-    const id = `${this.userName(text)}:${base64(hash)}`;
-    const ids: AuthId[] = [{ scheme: "digest", id }];
-    const isSuper = id === this.#superDigest;
-    if (isSuper) ids.unshift({ scheme: "super", id: "" });
-    const add = ids.filter(
-      (one) => !connection.authIds.some((o) => o.scheme === one.scheme && o.id === one.id),
-    );
-    const isWrongSuper =
-      !isSuper && this.#superDigest !== null && this.userName(id) === this.userName(this.#superDigest);
-    return isWrongSuper ? { ok: true, add, isWrongSuper } : { ok: true, add };
+    const { jvmCharset, superDigest } = this.#settings;
+    const utf8Id = this.#idOf(decodeUtf8(data));
+    const id = jvmCharset === undefined ? utf8Id : this.#idOf(jvmCharset.decode(data));
+    const legacyIds = this.#legacyIds(data);
+    const isSuper =
+      superDigest !== null && (id === superDigest || utf8Id === superDigest || legacyIds.has(superDigest));
+    legacyIds.delete(id);
+    legacyIds.delete(utf8Id);
+    const isNew = (one: AuthId): boolean =>
+      !connection.authIds.some((o) => o.scheme === one.scheme && o.id === one.id);
+    const add: AuthId[] = [
+      ...(isSuper ? [{ scheme: "super", id: "" }] : []),
+      { scheme: "digest", id },
+    ].filter(isNew);
+    const used = [...legacyIds].filter(([each]) => connection.acls?.hasDigestId(each) === true);
+    for (const alias of [utf8Id, ...used.map(([each]) => each)])
+      if (alias !== id && isNew({ scheme: "digest", id: alias }))
+        add.push({ scheme: "digest", id: alias }, { scheme: aliasScheme, id: alias });
+    const isWrongSuper = !isSuper && superDigest !== null && this.userName(id) === this.userName(superDigest);
+    const legacyCharset = used.map(([, name]) => name).find((name) => name !== jvmCharset?.name);
+    return {
+      ok: true,
+      add,
+      ...(isWrongSuper && { isWrongSuper }),
+      ...(legacyCharset !== undefined && { legacyCharset }),
+    };
+  }
+
+  /** The text is encoded again, because ill-formed bytes have become U+FFFD, and those are hashed. */
+  #idOf(text: string, bytes = encodeUtf8(text)): string {
+    return `${this.userName(text)}:${base64(this.#digests.digest(this.#algorithm, bytes))}`;
+  }
+
+  /**
+   * Returns the ids of non-ASCII credentials on JVMs with other default charsets, each with the first such
+   * charset. ZooKeeper decodes credentials in the default charset. It hashes the text in UTF-8, or before 3.7
+   * in the default charset. DIFFERS: ZooKeeper knows only the charset of its own JVM.
+   */
+  #legacyIds(data: Uint8Array): Map<string, string> {
+    const ids = new Map<string, string>();
+    if (data.length > legacyBytesMax || data.every((byte) => byte < 0x80)) return ids;
+    const bytes = new Uint8Array(data.length * bytesPerUnitMax);
+    for (const charset of [usAscii, ...(this.#settings.legacyCharsets?.() ?? [])]) {
+      const text = charset.decode(data);
+      for (const id of [
+        this.#idOf(text),
+        this.#idOf(text, bytes.subarray(0, encodeInto(charset, text, bytes))),
+      ])
+        if (!ids.has(id)) ids.set(id, charset.name);
+    }
+    return ids;
   }
 }

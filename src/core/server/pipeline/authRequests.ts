@@ -31,7 +31,14 @@ export class AuthRequests {
     const result = this.#server.options.access.authenticate(packet.scheme, packet.auth, {
       remoteAddress,
       authIds: connection.authIds,
+      acls: this.#server.tree,
     });
+    if (result.ok && result.legacyCharset !== undefined)
+      this.#server.refusals.report(
+        "legacy charset",
+        `ACLs contain digest credentials that ZooKeeper decoded as ${result.legacyCharset}, and they are accepted. ` +
+          `Until you no longer need a rollback, set -Dfile.encoding=${result.legacyCharset} so that ZooKeeper accepts new ACLs too`,
+      );
     if (result.metric !== undefined) this.#server.metrics.counters[result.metric].add(1);
     if (result.ok && result.isWrongSuper === true) this.#wrongSuper(connection);
     if (result.ok && this.#add(connection, result.add)) return this.#reply(connection, xid, ErrorCode.OK);

@@ -7,6 +7,7 @@ import { OpCode } from "../../../../protocol/opcodes.ts";
 import { javaTrim } from "../../java/javaTrim.ts";
 import type { ClientConnection } from "../clients/clientConnection.ts";
 import type { AccessControl } from "../../auth/accessControl.ts";
+import { withoutAliases } from "../../auth/authId.ts";
 import type { Tree } from "../../tree/tree.ts";
 import type { WatchTables } from "../../watches/watchTables.ts";
 import type { ServedClients } from "../clients/servedClients.ts";
@@ -198,7 +199,7 @@ export class ReadReplies {
   }
 
   #whoAmI(connection: ClientConnection, out: JuteWriter): ErrorCode {
-    const infos = connection.authIds;
+    const infos = withoutAliases(connection.authIds);
     out.writeVectorCount(infos.length);
     for (const id of infos) {
       out.writeString(id.scheme);

@@ -4,6 +4,7 @@ import { formatHex } from "../../../../protocol/longs.ts";
 import { OpCode } from "../../../../protocol/opcodes.ts";
 import { Stat } from "../../../../protocol/records/client.ts";
 import type { AccessControl } from "../../auth/accessControl.ts";
+import { withoutAliases } from "../../auth/authId.ts";
 import { aclText } from "../../auth/aclText.ts";
 import { javaTrim } from "../../java/javaTrim.ts";
 import { noNode } from "../../tree/nodeRef.ts";
@@ -168,7 +169,7 @@ export class AuditTrail {
 
   /** Returns the names of the client's identities, its address included (AuthUtil.getUsers). */
   #users({ authIds }: ClientConnection): string | null {
-    const names = authIds.flatMap((id) => this.#access.userName(id) ?? []);
+    const names = withoutAliases(authIds).flatMap((id) => this.#access.userName(id) ?? []);
     return names.filter((name) => javaTrim(name) !== "").join(",") || null;
   }
 }

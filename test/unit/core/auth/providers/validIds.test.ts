@@ -12,7 +12,7 @@ function table(title: string, check: (id: string) => boolean, valid: string[], i
   });
 }
 
-const digest = new DigestProvider(nodeHashFunctions, defaultAuthSettings.digestAlg, null);
+const digest = new DigestProvider(nodeHashFunctions, defaultAuthSettings);
 table(
   "digest ids",
   (id) => digest.isValid(id),
