@@ -11,7 +11,8 @@ if [ $# -gt 1 ] && [ "$1" = --config ]; then
   named=$2 ZOOCFGDIR=$2
   shift 2
 fi
-if [ -z "${ZOOCFGDIR:-}" ]; then
+given=${ZOOCFGDIR:-}
+if [ -z "$given" ]; then
   for ZOOCFGDIR in "$ZOOBINDIR/../conf" "$ZOOBINDIR/../etc/zookeeper" /etc/zookeeper; do
     [ ! -d "$ZOOCFGDIR" ] || break
   done
@@ -19,8 +20,45 @@ if [ -z "${ZOOCFGDIR:-}" ]; then
   if [ ! -f "$ZOOCFGDIR/${ZOOCFG:-zoo.cfg}" ] && [ -d "$ZOOCFGDIR/conf" ]; then ZOOCFGDIR=$ZOOCFGDIR/conf; fi
 fi
 
+# Runs Apache's zkEnv.sh, into which operators write options. It runs zookeeper-env.sh and java.env itself.
+run_zkenv() {
+  old_config=${ZOOCFG:-} old_log_dir=${ZOO_LOG_DIR:-} old_heap=${ZK_SERVER_HEAP:-}
+  # The script exits if it finds no Java, which is not needed here.
+  # shellcheck disable=SC2317,SC2329
+  java() { :; }
+  # The script may have been edited to use another default directory.
+  if [ -z "$given" ] && [ "$ZOOCFGDIR" = "$ZOOBINDIR/../conf" ] && grep -q '^[^#]*ZOOCFGDIR=' "$ZABRA_ZKENV"; then
+    ZOOCFGDIR=''
+  fi
+  # shellcheck disable=SC1090
+  . "$ZABRA_ZKENV" >/dev/null
+  unset -f java
+  : "${ZOOCFGDIR:=$ZOOBINDIR/../conf}"
+  [ -z "$named" ] || ZOOCFGDIR=$named
+  # The script puts the directory before any name, even before a path.
+  case $old_config in */*) ZOOCFG=$old_config ;; esac
+  # Its defaults are not the operator's choices, so they do not apply.
+  [ "${ZOO_LOG_DIR:-}" != . ] || ZOO_LOG_DIR=$old_log_dir
+  [ "${ZOO_LOG_DIR:-}" != "$ZOOBINDIR/../logs" ] || ZOO_LOG_DIR=$old_log_dir
+  if [ -z "$old_heap" ] && [ "${ZK_SERVER_HEAP:-}" = 1000 ] &&
+    ! grep -qs '^[^#]*ZK_SERVER_HEAP=' "$ZOOCFGDIR/zookeeper-env.sh" "$ZOOCFGDIR/java.env"; then
+    unset ZK_SERVER_HEAP
+    case ${SERVER_JVMFLAGS:-} in
+      *'-Xmx1000m '*) SERVER_JVMFLAGS=${SERVER_JVMFLAGS%%-Xmx1000m *}${SERVER_JVMFLAGS#*-Xmx1000m } ;;
+    esac
+  fi
+}
+
 # Each variable that these files set is for the server, too.
 set -a
+# The server checks the scripts there for options that it would lose.
+ZABRA_SCRIPT_DIR=$ZOOBINDIR
+ZABRA_ZKENV=''
+# Debian's zkEnv.sh only leads to the file environment, see below.
+for file in "$ZOOBINDIR/zkEnv.sh" "$ZOOBINDIR/../libexec/zkEnv.sh"; do
+  if [ -f "$file" ] && ! grep -qs '^[^#]*conf/environment' "$file"; then ZABRA_ZKENV=$file; fi
+done
+[ -z "$ZABRA_ZKENV" ] || run_zkenv
 # Debian's and Ubuntu's file, to which their zkEnv.sh leads. It names the configuration in use.
 if [ -z "$named" ] && [ -f "$ZOOCFGDIR/environment" ]; then
   # shellcheck disable=SC1091
@@ -28,9 +66,10 @@ if [ -z "$named" ] && [ -f "$ZOOCFGDIR/environment" ]; then
   # It is for a JVM, and the server would warn of it.
   unset JMXLOCALONLY
 fi
-for file in "$ZOOCFGDIR/zookeeper-env.sh" "$ZOOCFGDIR/java.env"; do
+for file in zookeeper-env.sh java.env; do
+  if [ -n "$ZABRA_ZKENV" ] && grep -q "^[^#]*/$file" "$ZABRA_ZKENV"; then continue; fi
   # shellcheck disable=SC1090
-  [ ! -f "$file" ] || . "$file"
+  [ ! -f "$ZOOCFGDIR/$file" ] || . "$ZOOCFGDIR/$file"
 done
 # The image has options of its own in this variable, which java.env may have set as a whole.
 case ${SERVER_JVMFLAGS:-} in

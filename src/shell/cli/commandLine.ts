@@ -12,6 +12,8 @@ export interface ServeOptions {
   readonly logLevel?: string | undefined;
   readonly logFormat?: string | undefined;
   readonly checkConfig?: boolean | undefined;
+  /** PID of the Apache ZooKeeper server to compare the configuration with. */
+  readonly compare?: string | undefined;
   readonly printConfig?: boolean | undefined;
 }
 

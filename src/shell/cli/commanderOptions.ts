@@ -52,6 +52,12 @@ function createParser(defines: readonly string[], found: (command: Command) => v
     .option("--data-dir <folder>", "folder for snapshots and logs")
     .option("--memory", "keep nothing on disk; all data is lost when the server stops")
     .option("--check-config", "check the configuration, print warnings and exit (0 if usable, else 2)")
+    .addOption(
+      new Option(
+        "--compare <pid>",
+        "with --check-config: fail if a running Apache ZooKeeper has other security settings or limits",
+      ).implies({ checkConfig: true }),
+    )
     .option("--print-config", "print each effective value with its origin and exit")
     .option("--log-level <level>", "trace, debug, info, warn, error, fatal or silent")
     .option("--log-format <form>", "json, text, or apache for lines as in zookeeper.log")

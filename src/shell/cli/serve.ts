@@ -33,7 +33,7 @@ export async function serve(
 ): Promise<ExitCode> {
   let loaded: LoadedConfig;
   let log: ProgramLogOptions;
-  const { checkConfig, printConfig } = command.options;
+  const { checkConfig, printConfig, compare } = command.options;
   try {
     loaded = await loadCommandConfig(command);
     checkWriteAccess(loaded.config);
@@ -48,12 +48,17 @@ export async function serve(
       file: loaded.config.log.file,
     };
     if (log.file) checkWritable("log.file", log.file.path);
+    if (printConfig !== true && loaded.config.source.file !== null) {
+      const { checkStartScripts } = await import("../config/startScripts.ts");
+      loaded = { ...loaded, notices: [...loaded.notices, ...checkStartScripts(loaded, process.env)] };
+    }
     if (checkConfig === true) await check(loaded);
+    if (compare !== undefined) await (await import("./compareConfig.ts")).compareConfig(compare, loaded);
   } catch (error) {
     if (!(error instanceof ZabraError)) throw error;
     const { printedNotices } = await import("./printConfig.ts");
     process.stderr.write(
-      `${printedNotices(error.notices ?? [])}zabra: ${error.message}${doctorAdvice(command)}\n`,
+      `${printedNotices(error.notices ?? [])}zabra: ${error.message}${compare === undefined ? doctorAdvice(command) : ""}\n`,
     );
     return error.exitCode;
   }

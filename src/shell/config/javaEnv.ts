@@ -86,7 +86,10 @@ function assign({ words, isConditional }: Command, variables: Map<string, Assign
 }
 
 function describe({ words }: Command): UnreadCommand {
-  const text = writtenText(words.map((word) => word.text).join(" "));
+  // The value of a -D option may be a password.
+  const text = writtenText(words.map((word) => word.text).join(" "))
+    .slice(0, 61)
+    .replace(/(-D[^=\s]*=).*/s, "$1…");
   return { line: words[0].line, text: text.length > 60 ? `${text.slice(0, 57)}...` : text };
 }
 
@@ -139,7 +142,8 @@ class ShellScanner {
     let word = "";
     for (;;) {
       const char = this.#text.charAt(this.#at);
-      if (char === "" || /[\s;|&]/.test(char)) return word;
+      // As in bash, other whitespace, such as a no-break space, is part of the word.
+      if (char === "" || /[ \t\n;|&]/.test(char)) return word;
       if (char === "'") word += this.#take(/'[^']*'?/y).replace(/^'|'$/g, "");
       else if (char === '"') word += this.#quoted();
       else if (char === "\\")
@@ -147,7 +151,7 @@ class ShellScanner {
           .slice(1)
           .replace("\n", "");
       else if (char === "$" || char === "`") word += this.#substitution();
-      else word += this.#take(/[^\s;|&'"\\$`]+/y);
+      else word += this.#take(/[^ \t\n;|&'"\\$`]+/y);
     }
   }
 

@@ -2,6 +2,7 @@ import { basename, dirname, join } from "node:path";
 import { errorCode } from "../../core/thrown.ts";
 import { ZabraError } from "../../core/zabraError.ts";
 import { readTextFile } from "../textFile.ts";
+import { expandArgumentFiles } from "./argumentFiles.ts";
 import type { ConfigInput } from "./startArguments.ts";
 import { concernsServer, setsMemory, splitOptions, splitShellWords, type FlagWords } from "./jvmOptions.ts";
 import type { ConfigNotices } from "./configNotices.ts";
@@ -51,11 +52,29 @@ export function optionPlaces(
     ...autocreatePlaces(env["ZOO_DATADIR_AUTOCREATE_DISABLE"], "ZOO_DATADIR_AUTOCREATE_DISABLE"),
     ...SERVER_VARIABLES.map((name) => placeOf(name, env[name])),
     { origin: "the arguments", words: defines },
-  ];
+  ].map((place: FlagWords) => withArgumentFiles(place, notices));
   warnUnreadVariables(env, places, notices);
   return places.map((place) =>
     isHeapSet(env) ? { ...place, words: place.words.filter((word) => !setsMemory(word)) } : place,
   );
+}
+
+/** Adds the options of `@file`. An unreadable file stops the start, unless it may be for another program. */
+function withArgumentFiles(place: FlagWords, notices: ConfigNotices): FlagWords {
+  const words = expandArgumentFiles(place.words, (file) => {
+    try {
+      return readTextFile(file);
+    } catch (error) {
+      if (!(error instanceof ZabraError)) throw error;
+      const failure = error.after(`${place.origin}: the argument file ${file} `);
+      if (place.isShared !== true) throw failure;
+      notices.warn(failure.message);
+      return "";
+    }
+  });
+  const isOfOthers = (word: string): boolean =>
+    place.isShared === true && setsMemory(word) && !place.words.includes(word);
+  return { ...place, words: words.filter((word) => !isOfOthers(word)) };
 }
 
 /**

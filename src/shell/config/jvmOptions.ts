@@ -1,4 +1,5 @@
-import { findKey, propertyName } from "./findKey.ts";
+import { findKey, isForeignKey, propertyName } from "./findKey.ts";
+import { isSecuritySetting } from "./securitySettings.ts";
 import type { ConfigNotices } from "./configNotices.ts";
 import type { OriginatedValue } from "./typedValues.ts";
 import { machineMemoryBytes, type MemoryLimit } from "../limits/memoryUse.ts";
@@ -60,7 +61,12 @@ export function collectSystemProperties(
       else if (!isShared || concernsServer(define[1])) {
         properties.set(define[1], { value: define[2] ?? "", origin: `-D${define[1]} in ${origin}` });
         taken.push(`-D${define[1]}`);
-      }
+      } else if (
+        define[1].startsWith("zookeeper.") &&
+        !isForeignKey(define[1].slice(10)) &&
+        isSecuritySetting(define[1])
+      )
+        notices.warn(`${origin}: -D${define[1]} is not a server setting and has no effect`);
     }
     if (isShared && taken.length > 0)
       notices.info(`${origin}: ${taken.join(" ")} applies to this server, as to a JVM`);

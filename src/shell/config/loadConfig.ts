@@ -3,7 +3,7 @@ import { buildServerConfig, type MemoryLimit, type ServerConfig } from "./server
 import { writtenEntries, overrideEntries, type ConfigInput, type Written } from "./startArguments.ts";
 import { applyAliasProperties, applyEntries, type ConfigEntry } from "./applyKeys.ts";
 import { warnUnlikelyNumbers } from "./unlikelyNumbers.ts";
-import { warnUnknownNames } from "./unknownKeys.ts";
+import { checkUnknownNames } from "./unknownKeys.ts";
 import { checkDataFolders, checkReach } from "./dataFolders.ts";
 import { workingName } from "./findKey.ts";
 import { checkJaasUsers } from "./jaasFile.ts";
@@ -28,6 +28,8 @@ export interface LoadedConfig {
   readonly warnings: readonly string[];
   /** Origin of each key's value, such as "zoo.cfg line 3" or "default". */
   readonly origins: ReadonlyMap<string, string>;
+  /** Settings that are read by name and not as system properties, as they were written. */
+  readonly byName: ReadonlyMap<string, OriginatedValue>;
   /** System properties by full name, including those that zoo.cfg sets. */
   readonly properties: ReadonlyMap<string, OriginatedValue>;
 }
@@ -66,7 +68,7 @@ function load(input: ConfigInput, notices: ConfigNotices): LoadedConfig {
   applyEntries(settings, [...written.entries, ...overrides]);
   for (const warning of written.warnings) notices.warn(...warning);
   judgeValues(settings, written);
-  warnUnknownNames(settings);
+  checkUnknownNames(settings);
   checkKeyClasses(settings);
   // Some of them make the start fail, for a reason that does not name the unit.
   warnUnlikelyNumbers(settings);
@@ -83,6 +85,7 @@ function load(input: ConfigInput, notices: ConfigNotices): LoadedConfig {
       .filter(({ level }) => level !== "info")
       .map(({ text }) => text),
     origins: new Map([...settings.effective()].map(([name, { origin }]) => [name, origin])),
+    byName: settings.byName,
     properties: settings.properties,
   };
 }

@@ -99,7 +99,7 @@ const WORDS: Readonly<Record<string, string | undefined>> = {
 };
 
 /** Returns the words of a name, such as `admin`, `server` and `port` of `admin.serverPort`. */
-function wordsOf(name: string): string[] {
+export function wordsOf(name: string): string[] {
   const parts = name.replace(/([a-z])([A-Z])/g, "$1 $2").split(/[._\-\s]+/);
   return parts.filter((part) => part !== "").map((part) => part.toLowerCase());
 }

@@ -1,18 +1,53 @@
 import { dirname, join } from "node:path";
-import { findKey, isForeignKey, propertyName } from "./findKey.ts";
+import { ZabraError } from "../../core/zabraError.ts";
+import { findKey, isForeignKey, knownKey, propertyName } from "./findKey.ts";
 import { javaSecurityAdvice } from "./javaSecurity.ts";
+import { isSecuritySetting } from "./securitySettings.ts";
 import { misspeltName, similarName } from "./similarName.ts";
-import type { Settings } from "./typedValues.ts";
+import type { OriginatedValue, Settings } from "./typedValues.ts";
 
-/** Warns about names that nothing reads, such as a misspelt key or a key in the wrong place. */
-export function warnUnknownNames(settings: Settings): void {
-  for (const [name, { origin }] of settings.byName)
-    if (findKey(name) === undefined)
-      settings.notices.warn(`${origin}: nothing reads ${name}${hintFor(name)}`);
-  for (const [property, { value, origin }] of settings.properties) {
-    const complaint = unknownNameComplaint(settings, property, value);
-    if (complaint !== null) settings.notices.warn(`${origin}: ${complaint}`);
+/**
+ * Reports names that nothing reads, such as a misspelt key or a key in the wrong place. Throws
+ * {@link ZabraError} if such a name concerns security, and warns otherwise.
+ */
+export function checkUnknownNames(settings: Settings): void {
+  const unsafe: string[] = [];
+  const report = (name: string, { value, origin }: OriginatedValue, complaint: string): void => {
+    if (isUnsafeToIgnore(settings, name, value)) unsafe.push(`${origin}: ${complaint}`);
+    else settings.notices.warn(`${origin}: ${complaint}`);
+  };
+  for (const [name, found] of settings.byName)
+    if (findKey(name) === undefined) report(name, found, `nothing reads ${name}${hintFor(name)}`);
+  for (const [property, found] of settings.properties) {
+    const complaint = unknownNameComplaint(settings, property, found.value);
+    if (complaint !== null) report(property.replace(/^(zookeeper\.){1,2}/, ""), found, complaint);
   }
+  // DIFFERS: Apache ignores unknown settings, which leaves a server less protected than its operator thinks.
+  if (unsafe.length > 0)
+    throw new ZabraError(
+      `a security setting would be ignored: ${unsafe.join("; ")}`,
+      "correct the setting or remove it",
+    );
+}
+
+/** Names from widely copied guides that no ZooKeeper release reads, and the settings that they stand for. */
+const GUIDE_NAMES: ReadonlyMap<string, string> = new Map([
+  ["quorum.auth.learner.loginContext", "quorum.auth.learner.saslLoginContext"],
+  ["quorum.auth.server.loginContext", "quorum.auth.server.saslLoginContext"],
+]);
+
+/**
+ * Whether a setting without effect asks for protection that the server would not provide. Settings of Java and
+ * of other products are not unknown: they have a warning of their own.
+ */
+function isUnsafeToIgnore(settings: Settings, name: string, value: string): boolean {
+  if (value === "" || !isSecuritySetting(name) || foreignAdvice(settings, name, value) !== undefined)
+    return false;
+  const meant = findKey(name) === undefined ? (GUIDE_NAMES.get(name) ?? misspeltName(name)) : name;
+  if (meant === undefined) return true;
+  const { defaultText, value: kind } = knownKey(meant);
+  const actual = settings.find(meant)?.value ?? defaultText;
+  return actual !== (kind === "boolean" ? value.toLowerCase() : value);
 }
 
 /** Names of Apache's start scripts and logging configuration, and Zabra's own log level. */

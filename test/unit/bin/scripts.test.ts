@@ -82,6 +82,55 @@ interface Outcome {
     });
   });
 
+  describe("with options in Apache's scripts", () => {
+    const option = "-Dzookeeper.sessionRequireClientSASLAuth=true";
+    /** Behaves like Apache's zkEnv.sh. */
+    const zkEnv = [
+      '[ -n "$ZOOCFGDIR" ] || ZOOCFGDIR="$ZOOBINDIR/../conf"',
+      'ZOOCFG="$ZOOCFGDIR/${ZOOCFG:-zoo.cfg}"',
+      '[ ! -f "$ZOOCFGDIR/java.env" ] || . "$ZOOCFGDIR/java.env"',
+      "PATH=/nowhere type -p java || exit 1",
+      "ZK_SERVER_HEAP=${ZK_SERVER_HEAP:-1000}",
+      'export SERVER_JVMFLAGS="-Xmx${ZK_SERVER_HEAP}m $SERVER_JVMFLAGS"',
+      "",
+    ].join("\n");
+
+    function write(file: string, text: string): void {
+      mkdirSync(join(folder, file, ".."), { recursive: true });
+      writeFileSync(join(folder, file), text);
+    }
+
+    beforeEach(() => program('echo "$1|$SERVER_JVMFLAGS|$JVMFLAGS|$ZK_SERVER_HEAP"'));
+
+    for (const file of ["bin/zkEnv.sh", "libexec/zkEnv.sh"])
+      it(`pass on the options of ${file}, and run java.env once`, () => {
+        write(file, `${zkEnv}. "$ZOOBINDIR/more.sh"`);
+        write("bin/more.sh", `SERVER_JVMFLAGS=$SERVER_JVMFLAGS${option}`);
+        write("conf/java.env", "JVMFLAGS=$JVMFLAGS-Da");
+        expect(run("zkServer.sh start-foreground").stdout).to.equal(
+          `HOME/bin/../conf/zoo.cfg|${option}|-Da|\n`,
+        );
+      });
+
+    it("use a heap size and a configuration directory that were edited into zkEnv.sh", () => {
+      write("bin/zkEnv.sh", zkEnv.replace("1000", "4096").replace("$ZOOBINDIR/../conf", "/srv/zk"));
+      expect(run("zkServer.sh start-foreground").stdout).to.equal("/srv/zk/zoo.cfg|-Xmx4096m ||4096\n");
+      expect(run("zkServer.sh --config /a start-foreground").stdout).to.match(/^\/a\/zoo\.cfg\|/);
+      expect(run("zkServer.sh start-foreground", { ZOOCFG: "/b/c" }).stdout).to.match(/^\/b\/c\|/);
+    });
+
+    it("do not start without a security option of the replaced zkServer.sh", () => {
+      write("conf/zoo.cfg", `dataDir=${folder}/data\nclientPort=0\nadmin.enableServer=false\n`);
+      write("bin-apache/zkServer.sh", `#!/bin/sh\nnohup "$JAVA" \\\n  ${option} "$ZOOMAIN"\n`);
+      program(`exec "${process.execPath}" "${built}" "$@" --check-config`);
+      const { code, stderr } = run("zkServer.sh start-foreground");
+      expect(code).to.equal(2);
+      expect(stderr).to.match(
+        /bin-apache\/zkServer\.sh line 3: .* lose -Dzookeeper\.sessionRequireClientSASLAuth;/,
+      );
+    });
+  });
+
   it("tell of words that do not count, and where options belong", () => {
     program('echo "$*"');
     const { stdout, stderr } = run("zkServer.sh start-foreground zoo.cfg --port 5");

@@ -115,7 +115,8 @@ describe("the warning about a setting without effect names the setting to use", 
   ];
   for (const [name, key] of names)
     it(`${name}: ${key}`, () => {
-      expect(load(`${name}=5`).warnings.join()).to.match(new RegExp(`did you mean ${key}\\?$`));
+      const end = /^(ssl|4lw|clientSecure)/.test(name) ? "; correct the setting or remove it" : "";
+      expect(outcome(`${name}=5`)).to.match(new RegExp(`did you mean ${key}\\?${end}$`));
     });
 
   const numbers: [string, string][] = [
@@ -197,7 +198,7 @@ describe("the warning about a setting without effect names the setting to use", 
   });
 
   it("and no setting for a name that is like none", () => {
-    for (const name of ["my.app.port", "client.id", "region", "ssl.vendor.option"])
+    for (const name of ["my.app.port", "client.id", "region", "vendor.option"])
       expect(load(`${name}=5`).warnings.join(), name).to.match(/which nothing reads$/);
   });
 

@@ -1,0 +1,82 @@
+// `zabra --check-config --compare` against a real Apache ZooKeeper, with and without its AdminServer:
+// npx tsx compat/ensemble/compareSettings.ts. APACHE_VERSION selects the release.
+import { spawn, spawnSync } from "node:child_process";
+import { once } from "node:events";
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join, resolve } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
+import { expect } from "chai";
+import { freePort } from "../../test/support/freePorts.ts";
+import { askWord } from "../fourletter/rawClient.ts";
+import { check, end } from "./checks.ts";
+
+const directory = mkdtempSync(join(tmpdir(), "zabra-compare-"));
+const file = join(directory, "zoo.cfg");
+const javaEnv = join(directory, "java.env");
+const options = {
+  commandLine: "-Dzookeeper.enforce.auth.enabled=true",
+  argumentFile: "-Dzookeeper.enforce.auth.schemes=digest",
+  JAVA_TOOL_OPTIONS: "-Djute.maxbuffer=0x200000",
+  JDK_JAVA_OPTIONS: "-Dzookeeper.maxCnxns=50",
+  _JAVA_OPTIONS: "-Dzookeeper.ssl.keyStore.password=hunter2",
+};
+const names = [
+  "enforce.auth.enabled",
+  "enforce.auth.schemes",
+  "jute.maxbuffer",
+  "maxCnxns",
+  "ssl.keyStore.password",
+];
+writeFileSync(join(directory, "jvm.options"), `# a comment\n"${options.argumentFile}"\n`);
+
+function compare(pid: number | undefined): { status: number | null; output: string } {
+  const words = ["dist/bin/zabra.js", "--check-config", file, "--compare", String(pid)];
+  const { status, stdout, stderr } = spawnSync(process.execPath, words, { encoding: "utf8", env: {} });
+  return { status, output: stdout + stderr };
+}
+
+for (const hasAdmin of [true, false]) {
+  const port = await freePort();
+  const lines = [
+    `dataDir=${directory}/data`,
+    `clientPort=${port}`,
+    "clientPortAddress=127.0.0.1",
+    "snapCount=5000",
+  ];
+  lines.push(
+    `admin.enableServer=${hasAdmin}`,
+    "admin.serverAddress=127.0.0.1",
+    `admin.serverPort=${await freePort()}`,
+  );
+  writeFileSync(file, `${lines.join("\n")}\n`);
+  rmSync(javaEnv, { force: true });
+  const { commandLine, argumentFile: _, ...variables } = options;
+  const apache = spawn(resolve("compat/launch/apache"), [file], {
+    stdio: "ignore",
+    env: {
+      ...process.env,
+      ...variables,
+      APACHE_JVM: `-Xmx300m -XX:TieredStopAtLevel=1 -XX:+UseSerialGC ${commandLine} @${directory}/jvm.options`,
+    },
+  });
+  const closed = once(apache, "close");
+  await check(`${hasAdmin ? "with" : "without"} the AdminServer`, async () => {
+    while (!(await askWord(port, "srvr").then(String, () => "")).includes("Mode:")) {
+      expect(apache.exitCode, "exit code of Apache ZooKeeper").to.equal(null);
+      await sleep(100);
+    }
+    const before = compare(apache.pid);
+    expect(before.status, before.output).to.equal(2);
+    const reported = Array.from(before.output.matchAll(/^error: (.*?) differs/gm), ([, name]) => name);
+    expect(reported, before.output).to.have.members([...names, "the memory limit"]);
+    expect(before.output).not.to.include("hunter2");
+    writeFileSync(javaEnv, `SERVER_JVMFLAGS="-Xmx300m ${Object.values(options).join(" ")}"\n`);
+    const after = compare(apache.pid);
+    expect(after.status, after.output).to.equal(0);
+    expect(after.output.includes("AdminServer): no difference"), after.output).to.equal(hasAdmin);
+  });
+  apache.kill();
+  await closed;
+}
+end(directory);

@@ -1,0 +1,24 @@
+import { ZabraError } from "../../core/zabraError.ts";
+import { compareSettings } from "../config/compareSettings.ts";
+import type { LoadedConfig } from "../config/loadConfig.ts";
+import { inspectApache } from "../config/runningApache.ts";
+import { printedNotices } from "./printConfig.ts";
+
+/**
+ * Implements `--compare`: prints how the settings of a running Apache ZooKeeper server differ from Zabra's.
+ * Throws {@link ZabraError} for an important difference, and if the evidence is incomplete.
+ */
+export async function compareConfig(pid: string, loaded: LoadedConfig): Promise<void> {
+  const apache = await inspectApache(pid);
+  const { compared, differences } = compareSettings(apache, loaded);
+  const notices = [...apache.notices, ...differences];
+  process.stdout.write(printedNotices(notices));
+  const summary = `compared ${compared} settings with Apache ZooKeeper process ${pid} (${apache.sources.join(", ")})`;
+  const errors = notices.filter(({ level }) => level === "error").length;
+  if (errors > 0)
+    throw new ZabraError(
+      `${summary}: ${errors} ${errors === 1 ? "error" : "errors"}`,
+      "do not switch until the comparison passes",
+    );
+  process.stdout.write(`info: ${summary}: no difference in security or limits\n`);
+}

@@ -1,0 +1,137 @@
+import { resolve } from "node:path";
+import { Notice } from "../../core/zabraError.ts";
+import { findKey, isForeignKey, propertyName, type KeySpec } from "./findKey.ts";
+import { javaSecurityAdvice } from "./javaSecurity.ts";
+import { concernsServer } from "./jvmOptions.ts";
+import type { LoadedConfig } from "./loadConfig.ts";
+import { REDACTED, type ApacheServer } from "./runningApache.ts";
+import { isSecuritySetting } from "./securitySettings.ts";
+import { decodeJavaLong, parseJavaDouble, parseJavaLong, type OriginatedValue } from "./typedValues.ts";
+
+/** Settings for logging and tuning. A difference in any other setting that has an effect is an error. */
+const HARMLESS =
+  /^(jvm\.pause\.|log\.|snap(Count|SizeLimitInKb|shotSizeFactor|shot\.compression)|preAllocSize|commitLogCount|(fsync|request)\.warning|leader\.ackLogging|metricsProvider\.exportJvmInfo|(clientT|t)cpKeepAlive)/;
+/** JVM security properties that restrict nothing, or that ZooKeeper sets for itself. */
+const HARMLESS_JVM = /debug$|^java\.security\.egd$|^jdk\.tls\.rejectClientInitiatedRenegotiation$/i;
+const megabyte = 1024 * 1024;
+/** The heap that Apache's zkEnv.sh sets unless told otherwise. */
+const defaultHeapBytes = 1000 * megabyte;
+
+/** Result of a comparison. */
+export interface Comparison {
+  /** Number of settings that at least one side sets. */
+  readonly compared: number;
+  /** Errors for differences in security, limits or behavior, warnings for others. Secrets are omitted. */
+  readonly differences: readonly Notice[];
+}
+
+/** Compares the settings of a running Apache ZooKeeper server with those that Zabra would start with. */
+export function compareSettings(apache: ApacheServer, zabra: LoadedConfig): Comparison {
+  const names = new Set<string>();
+  for (const { byName, properties } of [apache.settings, zabra]) {
+    for (const name of byName.keys()) if (findKey(name) !== undefined) names.add(name);
+    for (const name of properties.keys())
+      if (concernsServer(name)) names.add(name.replace(/^zookeeper\./, ""));
+  }
+  const differences = [
+    ...[...names].map((name) => compareSetting(name, apache, zabra)),
+    ...[...apache.settings.properties].map(([name, found]) => checkUnsupported(name, found, zabra)),
+    ...apache.jvmOptions.map(checkAgent),
+    compareHeap(apache.heapBytes, zabra.config.memoryLimit?.bytes ?? null),
+  ];
+  return { compared: names.size, differences: differences.filter((notice) => notice !== null) };
+}
+
+function compareSetting(name: string, apache: ApacheServer, zabra: LoadedConfig): Notice | null {
+  const spec = findKey(name);
+  if (spec === undefined) return null;
+  const property = propertyName(spec, name);
+  const [theirs, ours] = [apache.settings, zabra].map(
+    ({ byName, properties }) =>
+      byName.get(name) ?? (spec.kind === "cfg" ? undefined : properties.get(property)),
+  );
+  // Zabra's defaults are Apache's, with exceptions that only the effective value shows.
+  const effective = ours?.value ?? zabra.config.source.effective.get(name)?.value;
+  const isSame =
+    normalize(spec, theirs?.value, apache.workingDirectory) === normalize(spec, effective, process.cwd());
+  if (isSame) return null;
+  const show = (found: OriginatedValue | undefined): string => {
+    if (found === undefined) return "the default";
+    return `${spec.secret ? "a secret value" : found.value} (${found.origin})`;
+  };
+  const isHarmless = spec.keyClass === "N" || spec.keyClass === "W" || HARMLESS.test(name);
+  let advice = `set -D${property} to the same value in SERVER_JVMFLAGS in java.env`;
+  if (theirs === undefined) advice = "remove the setting, or enable it for Apache ZooKeeper first";
+  else if (theirs.value === REDACTED) advice = "the AdminServer hides the value; set it in zoo.cfg for both";
+  else if (spec.kind === "cfg" || ours !== undefined) advice = "use the same value for both";
+  const isRelative = spec.value === "path" && theirs?.value === ours?.value;
+  return new Notice(
+    isHarmless ? "warn" : "error",
+    `${name} differs: Apache ZooKeeper uses ${show(theirs)}, Zabra would use ${show(ours)}`,
+    isRelative ? `the path is relative, so run Zabra in ${apache.workingDirectory}` : advice,
+  );
+}
+
+/** Returns a value in a form that is equal for all spellings with the same meaning. */
+function normalize(spec: KeySpec, written: string | undefined, directory: string): string | undefined {
+  if (written === undefined && /^(none|-)$/.test(spec.defaultText)) return undefined;
+  const value = written ?? spec.defaultText;
+  switch (spec.value) {
+    case "int":
+    case "long":
+    case "port":
+      return String((spec.kind === "cfg" ? parseJavaLong(value) : decodeJavaLong(value)) ?? value);
+    case "double":
+      return String(parseJavaDouble(value) ?? value);
+    case "boolean":
+      return value.toLowerCase();
+    case "path":
+      return resolve(directory, value);
+    case "list":
+      return value
+        .split(",")
+        .map((item) => item.trim())
+        .sort()
+        .join();
+    case "yes":
+    case "notNo":
+    case "host":
+    case "class":
+    case "text":
+    case "secret":
+      return value;
+  }
+}
+
+/** Reports a property of the JVM that Zabra cannot apply. Its value is omitted, as it may be a secret. */
+function checkUnsupported(property: string, found: OriginatedValue, zabra: LoadedConfig): Notice | null {
+  if (concernsServer(property) || HARMLESS_JVM.test(property)) return null;
+  const reason = `Apache ZooKeeper runs with ${property} (${found.origin}), which Zabra does not apply`;
+  const remove = "remove it from Apache ZooKeeper's options if you do not need it";
+  const advice = javaSecurityAdvice(property, found.value);
+  if (advice !== undefined) return new Notice("error", reason, `${advice}; ${remove}`);
+  const name = /^zookeeper\.(.+)/.exec(property)?.[1];
+  // The check of Zabra's own configuration has already judged the properties that both sides have.
+  if (name === undefined || zabra.properties.has(property)) return null;
+  if (findKey(name) !== undefined || isForeignKey(name) || /^(log|root|console|tracelog)\./.test(name))
+    return null;
+  const isImportant = isSecuritySetting(name) || /max|limit|quota|throttl/i.test(name);
+  return new Notice(isImportant ? "error" : "warn", reason, remove);
+}
+
+function checkAgent(option: string): Notice | null {
+  if (!/^-(javaagent|agentlib|agentpath):/.test(option)) return null;
+  return new Notice("warn", `Apache ZooKeeper runs with ${option.split("=")[0]}, which Zabra cannot load`);
+}
+
+function compareHeap(theirs: number | null, ours: number | null): Notice | null {
+  if (theirs === ours) return null;
+  const [apache, zabra] = [theirs, ours].map((bytes) =>
+    bytes === null ? "the default" : `${Math.round(bytes / megabyte)} MB`,
+  );
+  return new Notice(
+    theirs === defaultHeapBytes && ours === null ? "warn" : "error",
+    `the memory limit differs: Apache ZooKeeper uses ${apache}, Zabra would use ${zabra}`,
+    "use the same -Xmx in SERVER_JVMFLAGS in java.env",
+  );
+}

@@ -1,0 +1,205 @@
+import { readFileSync, readlinkSync, statSync } from "node:fs";
+import { resolve } from "node:path";
+import { errorCode, errorText } from "../../core/thrown.ts";
+import { Notice, ZabraError } from "../../core/zabraError.ts";
+import { expandArgumentFiles, parseArgumentFile } from "./argumentFiles.ts";
+import { ConfigNotices } from "./configNotices.ts";
+import { findKey } from "./findKey.ts";
+import { collectSystemProperties, javaHeapLimit, type FlagWords } from "./jvmOptions.ts";
+import { parseJavaProperties } from "./propertiesSyntax.ts";
+import { argumentEntries } from "./startArguments.ts";
+import { Settings, type OriginatedValue } from "./typedValues.ts";
+
+/** The configuration that a running Apache ZooKeeper server was started with. */
+export interface ApacheServer {
+  readonly settings: Settings;
+  /** Relative paths in the settings start here. */
+  readonly workingDirectory: string;
+  readonly jvmOptions: readonly string[];
+  readonly heapBytes: number | null;
+  /** What the settings were read from. */
+  readonly sources: readonly string[];
+  /** Gaps in the evidence. With an error among them, the settings may not be the ones in use. */
+  readonly notices: readonly Notice[];
+}
+
+const MAIN_CLASS = /^org\.apache\.zookeeper\.server\.(quorum\.QuorumPeerMain|ZooKeeperServerMain)$/;
+/** Properties that ZooKeeper itself sets for `ssl.crl` and `ssl.ocsp`. */
+const DERIVED = /^(com\.sun\.net\.ssl\.checkRevocation|com\.sun\.security\.enableCRLDP)$/;
+const adminTimeoutMs = 5000;
+/** USER_HZ, the unit of times in /proc on every Linux architecture that Node supports. */
+const ticksPerSecond = 100;
+
+/** The value of a secret that the AdminServer does not reveal. */
+export const REDACTED = "***";
+
+/**
+ * Reads the settings of a JVM on this machine from /proc, from the files that the JVM was started with, and
+ * from its AdminServer. Sends no signal and changes nothing. Throws {@link ZabraError} if the process cannot
+ * be inspected or is not a ZooKeeper server.
+ */
+export async function inspectApache(pid: string): Promise<ApacheServer> {
+  const jvm = new JvmProcess(pid);
+  const command = expandArgumentFiles(jvm.readList("cmdline").slice(1), (file) => jvm.readStartupFile(file));
+  const main = command.findIndex((word) => MAIN_CLASS.test(word));
+  if (main === -1)
+    throw new ZabraError(
+      `--compare ${pid}: this process is not an Apache ZooKeeper server`,
+      "pass the PID of the JVM that runs QuorumPeerMain or ZooKeeperServerMain, before you stop it",
+    );
+  const places: FlagWords[] = [
+    jvm.readOptions("JAVA_TOOL_OPTIONS"),
+    jvm.readOptions("JDK_JAVA_OPTIONS"),
+    { origin: "the command line", words: command.slice(0, main) },
+    jvm.readOptions("_JAVA_OPTIONS"),
+  ];
+  // These notices describe how Zabra treats options, which is irrelevant for a JVM.
+  const unused = new ConfigNotices();
+  const settings = new Settings(collectSystemProperties(places, unused), unused);
+  const args = command.slice(main + 1);
+  if (args.length === 1) applyConfigFile(settings, args[0], jvm.readStartupFile(args[0], "latin1"));
+  else for (const { key, ...value } of argumentEntries(args)) settings.byName.set(key, value);
+  const sources = ["command line", "environment", ...jvm.files];
+  if (await applyAdminProperties(settings, command.slice(main).join(" "), jvm.notices))
+    sources.push("AdminServer");
+  const jaasFile = settings.nonEmpty("java.security.auth.login.config");
+  if (jaasFile !== undefined) jvm.readStartupFile(jaasFile.replace(/^=?(file:(\/\/)?)?/, ""));
+  return {
+    settings,
+    workingDirectory: jvm.workingDirectory,
+    jvmOptions: places.flatMap(({ words }) => words),
+    heapBytes: javaHeapLimit(places, unused)?.bytes ?? null,
+    sources,
+    notices: jvm.notices.all(),
+  };
+}
+
+/** Applies zoo.cfg literally, as `QuorumPeerConfig.parseProperties` does, without Zabra's corrections. */
+function applyConfigFile(settings: Settings, file: string, text: string): void {
+  for (const entry of parseJavaProperties(text)) {
+    const key = entry.key.trim();
+    const value = { value: entry.value.trim(), origin: `${file} line ${entry.line}` };
+    if (findKey(key)?.kind.startsWith("cfg") === true) settings.byName.set(key, value);
+    else settings.properties.set(`zookeeper.${key}`, value);
+  }
+}
+
+/**
+ * Replaces the system properties by those that the AdminServer reports, which include properties that were
+ * set by code. Returns false if the AdminServer is disabled or unavailable.
+ */
+async function applyAdminProperties(
+  settings: Settings,
+  javaCommand: string,
+  notices: ConfigNotices,
+): Promise<boolean> {
+  if (!settings.boolean("admin.enableServer", true)) return false;
+  const address = settings.text("admin.serverAddress", "0.0.0.0").replace(/^(0\.0\.0\.0|::|)$/, "127.0.0.1");
+  const host = /^[^[].*:|^:/.test(address) ? `[${address}]` : address;
+  const path = settings.text("admin.commandURL", "/commands");
+  const url = `http://${host}:${settings.int("admin.serverPort")}${path}/system_properties`;
+  let reported: Map<string, unknown>;
+  try {
+    const response = await fetch(url, { redirect: "error", signal: AbortSignal.timeout(adminTimeoutMs) });
+    if (!response.ok) throw new Error(`HTTP status ${response.status}`);
+    reported = new Map(Object.entries(Object(await response.json().catch(() => null))));
+    if (reported.get("sun.java.command") !== javaCommand) throw new Error("another program replies there");
+  } catch (error) {
+    const cause = errorText(error instanceof Error ? (error.cause ?? error) : error);
+    notices.warn(`cannot read ${url} (${cause}), so properties that were set by Java code are not compared`);
+    return false;
+  }
+  const fromOptions = new Map<string, OriginatedValue>(settings.properties);
+  settings.properties.clear();
+  for (const [name, value] of reported) {
+    const known = fromOptions.get(name);
+    if (typeof value !== "string" || (known === undefined && DERIVED.test(name))) continue;
+    const isConfirmed = known !== undefined && (value === known.value || value === REDACTED);
+    settings.properties.set(name, isConfirmed ? known : { value, origin: "system_properties" });
+  }
+  return true;
+}
+
+/** A process as /proc shows it. Files are read through its own root, so it may run in a container. */
+class JvmProcess {
+  readonly notices = new ConfigNotices();
+  /** Files that {@link readStartupFile} has read. */
+  readonly files: string[] = [];
+  readonly workingDirectory: string;
+  readonly #pid: string;
+  readonly #startedMs: number;
+
+  constructor(pid: string) {
+    if (!/^\d+$/.test(pid))
+      throw new ZabraError(
+        `--compare: ${JSON.stringify(pid)} is not a process ID`,
+        "pass the PID of one running Apache ZooKeeper server; pgrep -af QuorumPeerMain lists them",
+      );
+    if (process.platform !== "linux")
+      throw new ZabraError(
+        "--compare needs Linux",
+        "compare --print-config with jcmd <pid> VM.system_properties",
+      );
+    this.#pid = pid;
+    this.workingDirectory = this.#access("cwd", (path) => readlinkSync(path));
+    const ticks = Number(this.#read("stat").split(") ").at(-1)?.split(" ")[19]);
+    const bootSeconds = Number(/^btime (\d+)/m.exec(readFileSync("/proc/stat", "utf8"))?.[1]);
+    // The boot time is rounded down to a second.
+    this.#startedMs = (bootSeconds + 1 + ticks / ticksPerSecond) * 1000;
+  }
+
+  readList(name: "cmdline" | "environ"): string[] {
+    return this.#read(name).replace(/\0$/, "").split("\0");
+  }
+
+  /** Returns the options in an environment variable that the JVM reads by itself. */
+  readOptions(variable: string): FlagWords {
+    const entry = this.readList("environ").find((each) => each.startsWith(`${variable}=`));
+    // Quotes work as in an argument file, but backslashes and # are ordinary characters.
+    const text = (entry?.slice(variable.length + 1) ?? "").replace(/"[^"]*"|'[^']*'|#/g, (part) =>
+      part === "#" ? '"#"' : part.replaceAll("\\", "\\\\"),
+    );
+    const words = expandArgumentFiles(parseArgumentFile(text), (file) => this.readStartupFile(file));
+    return { origin: variable, words };
+  }
+
+  /** Reads a file that the JVM read at startup. Records an error if its content may have been different. */
+  readStartupFile(name: string, encoding: BufferEncoding = "utf8"): string {
+    const file = resolve(this.workingDirectory, name);
+    const path = `/proc/${this.#pid}/root${file}`;
+    const advice = "restart Apache ZooKeeper and compare again";
+    try {
+      // Unlike the modification time, the change time also reveals a file that was moved into place.
+      if (!(statSync(path).ctimeMs <= this.#startedMs))
+        this.notices.error(`${file} changed after the JVM started, so the values in use are unknown`, advice);
+      this.files.push(file);
+      return readFileSync(path, encoding);
+    } catch (error) {
+      throw new ZabraError(
+        `--compare ${this.#pid}: the process was started with ${file}, which cannot be read (${errorCode(error)})`,
+        `restore the file, ${advice}`,
+      );
+    }
+  }
+
+  #read(name: string): string {
+    return this.#access(name, (path) => readFileSync(path, "utf8"));
+  }
+
+  #access(name: string, read: (path: string) => string): string {
+    try {
+      return read(`/proc/${this.#pid}/${name}`);
+    } catch (error) {
+      const code = errorCode(error);
+      throw code === "ENOENT" || code === "ESRCH"
+        ? new ZabraError(
+            `--compare ${this.#pid}: no such process`,
+            "compare while Apache ZooKeeper is running",
+          )
+        : new ZabraError(
+            `--compare ${this.#pid}: cannot inspect the process (${code})`,
+            "run this command as the user that runs Apache ZooKeeper",
+          );
+    }
+  }
+}

@@ -1,0 +1,166 @@
+import { execFile, spawn, type ChildProcess } from "node:child_process";
+import { once } from "node:events";
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { createServer, type Server } from "node:http";
+import type { AddressInfo } from "node:net";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { fileURLToPath } from "node:url";
+import { expect } from "chai";
+import { compareSettings } from "../../../../src/shell/config/compareSettings.ts";
+import { loadConfig } from "../../../../src/shell/config/loadConfig.ts";
+import { inspectApache } from "../../../../src/shell/config/runningApache.ts";
+
+const built = fileURLToPath(new URL("../../../../dist/bin/zabra.js", import.meta.url));
+const MAIN = "org.apache.zookeeper.server.quorum.QuorumPeerMain";
+
+// A shell with the arguments of a JVM stands in for Apache. compat/ensemble/compareSettings.ts uses the real one.
+(process.platform === "linux" ? describe : describe.skip)("--check-config --compare", function () {
+  this.timeout(60_000);
+  let directory: string;
+  let file: string;
+  let jvm: ChildProcess | undefined;
+  let admin: Server | undefined;
+
+  function configure(text: string, name = "zoo.cfg"): string {
+    const path = join(directory, name);
+    writeFileSync(path, `dataDir=${directory}\nclientPort=2181\nadmin.enableServer=false\n${text}\n`);
+    return path;
+  }
+
+  beforeEach(() => {
+    directory = mkdtempSync(join(tmpdir(), "zabra-compare-"));
+    file = configure("");
+  });
+
+  afterEach(async () => {
+    admin?.close().closeAllConnections();
+    if (jvm?.kill() === true) await once(jvm, "close");
+    admin = jvm = undefined;
+    rmSync(directory, { recursive: true, force: true });
+  });
+
+  async function start(options: readonly string[], env: Record<string, string> = {}): Promise<string> {
+    const child = spawn("/bin/sh", ["-c", "echo; read line", "java", ...options, MAIN, file], {
+      env,
+      cwd: directory,
+    });
+    jvm = child;
+    await once(child.stdout, "data");
+    return String(child.pid);
+  }
+
+  /** Returns the findings, each with its level. */
+  async function compare(pid: string, JVMFLAGS = "", config = file): Promise<string> {
+    const apache = await inspectApache(pid);
+    const { differences } = compareSettings(apache, loadConfig({ file: config, env: { JVMFLAGS } }));
+    return [...apache.notices, ...differences].map(({ level, text }) => `${level}: ${text}`).join("\n");
+  }
+
+  function zabra(...words: string[]): Promise<{ code: unknown; output: string }> {
+    return new Promise((resolve) => {
+      execFile(process.execPath, [built, file, ...words], { env: {} }, (error, stdout, stderr) =>
+        resolve({ code: error?.code ?? 0, output: stdout + stderr }),
+      );
+    });
+  }
+
+  async function serveProperties(properties: Record<string, string>): Promise<void> {
+    admin = createServer((_, response) => response.end(JSON.stringify(properties))).listen(0, "127.0.0.1");
+    await once(admin, "listening");
+    configure(`admin.enableServer=true\nadmin.serverPort=${(admin.address() as AddressInfo).port}`);
+    properties["zookeeper.admin.enableServer"] = "true";
+    properties["zookeeper.admin.serverPort"] = String((admin.address() as AddressInfo).port);
+  }
+
+  const limit = "-Dzookeeper.maxCnxns=16";
+  const sources: [string, string[], Record<string, string>][] = [
+    ["the command line", [limit], {}],
+    ["an argument file", ["@options"], {}],
+    ["a VM options file", ["-XX:VMOptionsFile=options"], {}],
+    ["JAVA_TOOL_OPTIONS", [], { JAVA_TOOL_OPTIONS: `-Da=#b '${limit}'` }],
+    ["an argument file in JDK_JAVA_OPTIONS", [], { JDK_JAVA_OPTIONS: "@options" }],
+    ["_JAVA_OPTIONS, which overrides the command line", ["-Dzookeeper.maxCnxns=1"], { _JAVA_OPTIONS: limit }],
+  ];
+  for (const [name, options, env] of sources)
+    it(`finds a limit in ${name}`, async () => {
+      writeFileSync(join(directory, "options"), limit);
+      const pid = await start(options, env);
+      expect(await compare(pid)).to.match(
+        /^error: maxCnxns differs: Apache ZooKeeper uses 16 .* the default; set/,
+      );
+      expect(await compare(pid, "-Dzookeeper.maxCnxns=0x10")).to.equal("");
+    });
+
+  const cases: [string, string, RegExp][] = [
+    ["", "-Dzookeeper.skipACL=yes", /^error: skipACL differs/],
+    ["-Dzookeeper.skipACL=no", "", /^$/],
+    ["-Dzookeeper.enforceQuota=TRUE", "-Dzookeeper.enforceQuota=true", /^$/],
+    ["-Dzookeeper.audit.file=a", "-Dzookeeper.audit.file=a", /^error: .* the path is relative/],
+    ["-Dzookeeper.ssl.future=a", "", /^error: .* zookeeper\.ssl\.future/],
+    ["-Djdk.tls.server.protocols=TLSv1.3", "", /^error: .* write ssl\.enabledProtocols/],
+    ["-Xmx2g", "-Xmx1g", /^error: the memory limit differs/],
+    ["-Xmx1000m", "", /^warn: the memory limit differs/],
+    ["-Dzookeeper.snapCount=5", "", /^warn: snapCount differs/],
+    ["-Dzookeeper.log.dir=/a", "", /^$/],
+  ];
+  for (const [theirs, ours, expected] of cases)
+    it(`judges "${theirs}" against "${ours}"`, async () => {
+      expect(await compare(await start([theirs]), ours)).to.match(expected);
+    });
+
+  it("compares the zoo.cfg that Apache was started with, as Apache reads it", async () => {
+    configure("maxClientCnxns=7\njute.maxbuffer=5000000");
+    const findings = await compare(await start([]), "", configure("jute.maxbuffer=5000000", "other.cfg"));
+    expect(findings).to.include("error: maxClientCnxns differs").and.include("error: jute.maxbuffer differs");
+  });
+
+  it("finds a property that only the AdminServer shows", async () => {
+    await serveProperties({ "sun.java.command": `${MAIN} ${file}`, "zookeeper.superUser": "ann" });
+    expect(await compare(await start([]))).to.match(
+      /^error: superUser differs: .* ann \(system_properties\)[^\n]*$/,
+    );
+  });
+
+  it("does not trust the AdminServer of another process", async () => {
+    await serveProperties({ "sun.java.command": "other" });
+    expect(await compare(await start([limit]))).to.match(
+      /^warn: .*another program.*\nerror: maxCnxns differs/,
+    );
+  });
+
+  it("fails if a file has changed since the start", async () => {
+    const pid = await start([]);
+    // The start time of a process is known to a second.
+    let findings = "";
+    while (findings === "") findings = await compare(pid, "", configure(""));
+    expect(findings).to.match(/^error: .*zoo\.cfg changed after the JVM started/);
+  });
+
+  it("exits with 2 for a lost password and does not print it", async () => {
+    const pid = await start(["-Dzookeeper.ssl.keyStore.password=hunter2"]);
+    const { code, output } = await zabra("--check-config", "--compare", pid);
+    expect(code).to.equal(2);
+    expect(output).to.include("ssl.keyStore.password differs").and.not.include("hunter2");
+  });
+
+  it("exits with 0 and names its evidence if nothing differs", async () => {
+    const { code, output } = await zabra("--compare", await start([]));
+    expect(code).to.equal(0);
+    expect(output).to.match(
+      /compared 3 settings .* \(command line, environment, .*zoo\.cfg\): no difference/,
+    );
+  });
+
+  it("exits with 2 if there is no server to compare with", async () => {
+    for (const [pid, reason] of [
+      ["", "is not a process ID"],
+      ["99999999", "no such process"],
+      [String(process.pid), "is not an Apache ZooKeeper server"],
+    ]) {
+      const { code, output } = await zabra("--check-config", "--compare", pid);
+      expect(code).to.equal(2);
+      expect(output).to.include(reason);
+    }
+  });
+});

@@ -1,0 +1,148 @@
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { dirname, join } from "node:path";
+import { expect } from "chai";
+import { parseArgumentFile } from "../../../../src/shell/config/argumentFiles.ts";
+import { loadConfig, type LoadedConfig } from "../../../../src/shell/config/loadConfig.ts";
+import { checkStartScripts } from "../../../../src/shell/config/startScripts.ts";
+
+describe("settings that a migration could lose", () => {
+  let directory: string;
+
+  beforeEach(() => {
+    directory = mkdtempSync(join(tmpdir(), "zabra-lost-"));
+  });
+  afterEach(() => rmSync(directory, { recursive: true, force: true }));
+
+  function write(name: string, text: string): string {
+    const file = join(directory, name);
+    mkdirSync(dirname(file), { recursive: true });
+    writeFileSync(file, text);
+    return file;
+  }
+
+  function load(text: string, env: Readonly<Record<string, string>> = {}): LoadedConfig {
+    return loadConfig({
+      file: write("conf/zoo.cfg", `dataDir=${directory}\nclientPort=2181\n${text}\n`),
+      env,
+    });
+  }
+
+  describe("an unknown setting", () => {
+    for (const line of [
+      "ssl.future.trustStore.password=hunter2",
+      "enforce.auth.enable=true",
+      "sessionRequireClientSaslAuth=true",
+      "zookeeper.enforce.auth.enabled=true",
+      "metricsProvider.ssl.future=true",
+      "sslquorum=true",
+      "secrueClientPort=2281",
+      "defaultAcl=creator",
+    ])
+      it(`stops the start if it concerns security: ${line}`, () => {
+        expect(() => load(line))
+          .to.throw(
+            /a security setting would be ignored: .*zoo\.cfg line 3: .*correct the setting or remove it$/,
+          )
+          .with.property("message")
+          .that.does.not.include("hunter2");
+      });
+
+    for (const option of [
+      "-Dzookeeper.ssl.future=a",
+      "-Dzookeeper.sslQuorum=true",
+      "-Denforce.auth.enabled=true",
+    ])
+      it(`stops the start as a JVM option: ${option}`, () => {
+        expect(() => load("", { SERVER_JVMFLAGS: option })).to.throw(
+          /a security setting .* in SERVER_JVMFLAGS/,
+        );
+      });
+
+    for (const line of [
+      "author=ann",
+      "oracle.home=/a",
+      "tickTimes=5",
+      "ssl.future=",
+      "enforce.auth.enable=false",
+      "zookeeper.ssl.clientAuth=want\nssl.clientAuth=want",
+      "quorum.auth.learner.loginContext=QuorumLearner",
+      "requireClientAuthScheme=sasl",
+    ])
+      it(`gives a warning if ignoring it removes no protection: ${JSON.stringify(line)}`, () => {
+        expect(load(line).warnings.join()).to.include("zoo.cfg line 3");
+      });
+
+    it("gives a warning in a variable that other Java programs read too", () => {
+      const { warnings } = load("", {
+        JAVA_TOOL_OPTIONS: "-Dzookeeper.ssl.future=a -Dzookeeper.sasl.client=false",
+      });
+      expect(warnings).to.deep.equal([
+        "JAVA_TOOL_OPTIONS: -Dzookeeper.ssl.future is not a server setting and has no effect",
+      ]);
+    });
+  });
+
+  describe("an argument file", () => {
+    it("is split as by the java launcher", () => {
+      const text = `# -Dx\r\n-Da=b\\c -Dd="e \\\n   f\\t#" '-Dg="h"' # i\n"-Dj k\n-Dl`;
+      expect(parseArgumentFile(text)).to.deep.equal(["-Da=b\\c", "-Dd=e f\t#", '-Dg="h"', "-Dj k", "-Dl"]);
+    });
+
+    for (const prefix of ["@", "-XX:VMOptionsFile="])
+      it(`is read if ${prefix} names it`, () => {
+        const JVMFLAGS = prefix + write("jvm.options", "-Dzookeeper.enforceQuota=true\n");
+        expect(load("", { JVMFLAGS }).config.tree.enforceQuota).to.equal(true);
+      });
+
+    it("stops the start if it is missing, unless it may be for another program", () => {
+      const option = `@${directory}/missing`;
+      expect(() => load("", { JVMFLAGS: option })).to.throw(
+        /JVMFLAGS: the argument file .*missing cannot be read/,
+      );
+      expect(load("", { JDK_JAVA_OPTIONS: option }).warnings.join()).to.include("missing cannot be read");
+    });
+  });
+
+  describe("an option in a script that is not run", () => {
+    const check = (text = ""): string => checkStartScripts(load(text), {}).join();
+
+    it("stops the start if it concerns security, until the setting has a value", () => {
+      write("bin/zkEnv.sh", '\nJVMFLAGS="-Dzookeeper.DigestAuthenticationProvider.superDigest=a:b"\n');
+      expect(check).to.throw(
+        /zkEnv\.sh line 2: .* lose -Dzookeeper\.DigestAuthenticationProvider\.superDigest; set/,
+      );
+      expect(check("DigestAuthenticationProvider.superDigest=a:c")).to.equal("");
+    });
+
+    it("gives a warning otherwise", () => {
+      write("bin/zkServer.sh", "java -Djute.maxbuffer=5000000\n");
+      expect(check()).to.match(/zkServer\.sh line 1: .* lose -Djute\.maxbuffer; set/);
+    });
+
+    it("is ignored in comments, help texts and client options", () => {
+      const option = "-Dzookeeper.ssl.keyStore.location=/a";
+      const lines = [
+        `# ${option}`,
+        `a # ${option}`,
+        `  echo "a \\\n${option}"`,
+        `export CLIENT_JVMFLAGS=${option}`,
+      ];
+      write(
+        "bin/zkServer.sh",
+        `${lines.join("\n")}\njava -Dzookeeper.jmx.log4j.disable=true -Dzookeeper.log.file=a`,
+      );
+      expect(check()).to.equal("");
+    });
+  });
+
+  it("reads a java.env with a no-break space", () => {
+    write(
+      "conf/java.env",
+      'export JVMFLAGS="-Dzookeeper.enforceQuota=true"\u00a0\nexport\u3000A=-Db=hunter2\n',
+    );
+    const { config, warnings } = load("");
+    expect(config.tree.enforceQuota).to.equal(true);
+    expect(warnings.join()).to.include("not read: line 2").and.not.include("hunter2");
+  });
+});
