@@ -105,7 +105,7 @@ async function applyAdminProperties(
     reported = new Map(Object.entries(Object(await response.json().catch(() => null))));
     if (reported.get("sun.java.command") !== javaCommand) throw new Error("another program replies there");
   } catch (error) {
-    const cause = errorText(error instanceof Error ? (error.cause ?? error) : error);
+    const cause = errorText(Object(error).cause ?? error);
     notices.warn(`cannot read ${url} (${cause}), so properties that were set by Java code are not compared`);
     return false;
   }

@@ -37,8 +37,8 @@ const GUIDE_NAMES: ReadonlyMap<string, string> = new Map([
 ]);
 
 /**
- * Whether a setting without effect asks for protection that the server would not provide. Settings of Java and
- * of other products are not unknown: they have a warning of their own.
+ * Whether a setting without effect asks for protection that the server would not provide. Settings of Java
+ * and of other products are not unknown: they have a warning of their own.
  */
 function isUnsafeToIgnore(settings: Settings, name: string, value: string): boolean {
   if (value === "" || !isSecuritySetting(name) || foreignAdvice(settings, name, value) !== undefined)
