@@ -36,6 +36,7 @@ chosen=("$@")
 
 beside() {
   wanted fuzz && part npm run --silent fuzz -- --frames "$(share 10000000)"
+  wanted fuzz && part npm run --silent fuzz:text -- --inputs "$(share 20000)"
   wanted disk && part env SEEDS="$(share 300)" npm test --silent -- test/simulation/disk.test.ts --timeout 1800000
   wanted simulate && part npm run --silent simulate -- --count "$(share 2000)"
   wanted simulate && part npm run --silent simulate -- --servers 5 --count "$(share 800)"
@@ -104,6 +105,7 @@ wanted ensemble && part npx tsx compat/ensemble/manyAddresses.ts
 wanted ensemble && part npx tsx compat/ensemble/newAddresses.ts --lag 6000 --most 10000
 wanted ensemble && part npx tsx compat/ensemble/scale.ts
 wanted ensemble && part npx tsx compat/deploy/scaling.ts --all
+wanted ensemble && part npx tsx compat/ensemble/compareSettings.ts
 wanted ensemble && part npm run --silent compat:stalls
 wanted ensemble && part npm run --silent compat:migrate
 wanted ensemble && part npm run --silent compat:migrate -- --voters 5 --observers 2 --from apache

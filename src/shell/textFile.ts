@@ -55,9 +55,9 @@ const REASONS: Readonly<Record<string, string | undefined>> = {
 export function decodeText(bytes: Uint8Array): string {
   const text = charactersOf(Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength))
     .replace(/[\u200b\u200e\u200f\u2060\ufeff]/g, "")
-    .replace(/[\0\x1a]+$/, "") // oxlint-disable-line no-control-regex
+    .replace(/(?<![\0\x1a])[\0\x1a]+$/, "") // oxlint-disable-line no-control-regex
     .replace(/\r\n?|\u2028|\u2029/g, "\n")
-    .replace(/^\0+|\0+$/gm, "");
+    .replace(/^\0+|(?<!\0)\0+$/gm, "");
   const nul = text.indexOf("\0");
   if (nul === -1) return text;
   const line = text.slice(0, nul).split("\n").length;
@@ -130,7 +130,7 @@ const WINDOWS_1252 = "€\x81‚ƒ„…†‡ˆ‰Š‹Œ\x8dŽ\x8f\x90‘’�
 /** Pattern class of characters that look like a blank or like nothing, such as zero-width blanks. */
 export const blankClass =
   "[\\s\\0\\u00ad\\u180e\\u200b-\\u200f\\u202a-\\u202e\\u2060-\\u2069\\u2800\\u3164\\ufeff]";
-const EDGES = new RegExp(`^${blankClass}+|${blankClass}+$`, "g");
+const EDGES = new RegExp(`^${blankClass}+|(?<!${blankClass})${blankClass}+$`, "g");
 
 /** Removes from both ends whatever looks like a blank. `trim` removes only some of these characters. */
 export function trimBlanks(text: string): string {

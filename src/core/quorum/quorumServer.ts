@@ -80,7 +80,7 @@ export function quorumServerText(server: QuorumServer): string {
   const client = [clientAddress, secureClientAddress]
     .map((address) => (address ? `;${delimited(address.host)}:${address.port}` : ";"))
     .join("")
-    .replace(/;+$/, "");
+    .replace(/(?<!;);+$/, "");
   return `${places.join("|")}:${isParticipant ? "participant" : "observer"}${client}`;
 }
 

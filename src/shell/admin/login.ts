@@ -42,7 +42,7 @@ const noCertificate: Refusal = {
 
 /** Returns the login that a request asks for, or null if the header has another form. */
 export function credentialsIn(authorization: string): Credentials | null {
-  const [scheme = "", data, ...more] = authorization.replace(/ +$/, "").split(" ");
+  const [scheme = "", data, ...more] = authorization.replace(/(?<! ) +$/, "").split(" ");
   if (more.length > 0 || !schemes.has(scheme)) return null;
   // Node gives each byte of a header as one character.
   return { scheme, data: data === undefined ? null : Buffer.from(data, "latin1") };

@@ -36,7 +36,9 @@ function shownLine(line: string): string {
 
 /** A comment often has a line that was in force once. */
 function shownComment(line: string): string {
-  for (const { index, 0: head, 1: name } of line.matchAll(/([\w.-]+)[ \t]*[=: \t][ \t]*(?=\S)/g))
+  for (const { index, 0: head, 1: name } of line.matchAll(
+    /(?<![\w.-])([\w.-]+)(?:[ \t]*[=:][ \t]*|[ \t]+)(?=\S)/g,
+  ))
     if (secretName.test(name)) return `${line.slice(0, index + head.length)}${redacted}`;
   return line;
 }

@@ -117,7 +117,7 @@ export function hostNames(settings: Settings): readonly string[] {
 /** Returns the path without a slash at its end. */
 function commandUrl(settings: Settings): string {
   const written = settings.text("admin.commandURL", commandUrlDefault);
-  const path = `/${written.replace(/^\/+|\/+$/g, "")}`;
+  const path = `/${written.replace(/^\/+|(?<!\/)\/+$/g, "")}`;
   if (/^[\w\-./~]+$/.test(path)) return path === "/" ? "" : path;
   warn(
     settings,

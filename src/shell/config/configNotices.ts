@@ -2,7 +2,7 @@ import { Notice } from "../../core/zabraError.ts";
 
 /** Collects the notices of one load. Each text appears once. */
 export class ConfigNotices {
-  readonly #notices: Notice[] = [];
+  readonly #noticeByText = new Map<string, Notice>();
 
   info(reason: string, advice = ""): void {
     this.add(new Notice("info", reason, advice));
@@ -17,10 +17,10 @@ export class ConfigNotices {
   }
 
   all(): readonly Notice[] {
-    return this.#notices;
+    return [...this.#noticeByText.values()];
   }
 
   add(notice: Notice): void {
-    if (!this.#notices.some(({ text }) => text === notice.text)) this.#notices.push(notice);
+    if (!this.#noticeByText.has(notice.text)) this.#noticeByText.set(notice.text, notice);
   }
 }

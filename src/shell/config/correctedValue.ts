@@ -20,12 +20,17 @@ export type Environment = Readonly<Record<string, string | undefined>>;
  */
 const FREE = /password$|auth_to_local$|superUser|letAnySaslUserDoX|ensembleAuthName|^sasl\.user\./i;
 
+/** Longer values are read literally, as by Apache, because the search for a comment is quadratic. */
+const correctedCharsMax = 8192;
+
 /**
  * Reads a value as its author means it. Removes a comment after it, quotes around it and separators at its
  * end. Replaces environment variables, and characters that only look like ASCII. Escaped characters stay as
  * they are. Passwords and names are not changed; a suspicious one gives a reason for a warning.
  */
 export function plainValue(spec: KeySpec, entry: PropertyEntry, env: Environment): PlainValue {
+  if (entry.rawValue.length > correctedCharsMax)
+    return { value: trimBlanks(entry.value), reason: null, problem: null };
   const next = nextKey(entry.rawValue);
   if (next !== null)
     return {
@@ -62,7 +67,7 @@ const HALF_QUOTED = new RegExp(`^[${DOUBLE}${SINGLE}]|(?<!\\\\)[${DOUBLE}${SINGL
 
 /** Removes quotes, a comment after the value, and separators at its end. */
 function withoutComment(text: string, spec: KeySpec, reasons: string[]): string {
-  const begun = text.replace(/^(?:=>?|>)\s*/, "");
+  const begun = text.replace(/^[=>][=>\s]*/, "");
   if (begun !== text && spec.name !== "java.security.auth.login.config") {
     reasons.push("only one = belongs between key and value");
     return withoutComment(begun, spec, reasons);

@@ -1,3 +1,5 @@
+import { ZabraError } from "../../core/zabraError.ts";
+
 /** A variable that a shell file sets, with the line of its last assignment. */
 export interface Assignment {
   readonly value: string;
@@ -44,6 +46,8 @@ const OPENING = new Set(["if", "case", "for", "while", "until", "{", "select"]);
 const CLOSING = new Set(["fi", "esac", "done", "}"]);
 /** Commands that do not change variables. */
 const HARMLESS = new Set([":", "true", "echo", "printf", "set", "[", "test", "then", "else", "do"]);
+/** Limits the total size of expanded variables, which each line `A=$A$A` doubles. */
+const expandedCharsMax = 4 * 1024 * 1024;
 const DECLARING = new Set(["export", "readonly", "declare", "typeset"]);
 
 /**
@@ -56,7 +60,17 @@ const DECLARING = new Set(["export", "readonly", "declare", "typeset"]);
 export function readAssignments(text: string, outside: (name: string) => string | undefined): Assignments {
   const variables = new Map<string, Assignment>();
   const unread: UnreadCommand[] = [];
-  const scanner = new ShellScanner(text, (name) => variables.get(name)?.value ?? outside(name));
+  let expandedChars = 0;
+  const scanner = new ShellScanner(text, (name, line) => {
+    const value = variables.get(name)?.value ?? outside(name);
+    expandedChars += value?.length ?? 0;
+    if (expandedChars > expandedCharsMax)
+      throw new ZabraError(
+        `line ${line}: $${name} expands to too much text`,
+        "do not repeat a variable in its own value",
+      );
+    return value;
+  });
   let depth = 0;
   for (let command = scanner.next(); command !== null; command = scanner.next()) {
     const [first] = command.words;
@@ -96,12 +110,12 @@ function describe({ words }: Command): UnreadCommand {
 /** Splits a shell text into commands and words. Replaces variables and removes quotes. */
 class ShellScanner {
   readonly #text: string;
-  readonly #valueOf: (name: string) => string | undefined;
+  readonly #valueOf: (name: string, line: number) => string | undefined;
   #at = 0;
   #line = 1;
   #isConditional = false;
 
-  constructor(text: string, valueOf: (name: string) => string | undefined) {
+  constructor(text: string, valueOf: (name: string, line: number) => string | undefined) {
     this.#text = text;
     this.#valueOf = valueOf;
   }
@@ -175,17 +189,17 @@ class ShellScanner {
 
   #substitution(): string {
     const simple = this.#take(/\$(?:[A-Za-z_]\w*|\{[A-Za-z_]\w*\})/y);
-    if (simple !== "") return this.#valueOf(simple.replace(/[${}]/g, "")) ?? "";
+    if (simple !== "") return this.#valueOf(simple.replace(/[${}]/g, ""), this.#line) ?? "";
     const whole = this.#take(/\$\{[A-Za-z_]\w*:?[-+][^{}$`"']*\}/y);
     const choice = /^\$\{(\w+)(:?)([-+])([\s\S]*)\}$/.exec(whole);
     if (choice !== null) {
       const [, name, colon, sign, other] = choice;
-      const value = this.#valueOf(name);
+      const value = this.#valueOf(name, this.#line);
       const isSet = value !== undefined && (colon === "" || value !== "");
       if (sign === "+") return isSet ? other : "";
       return isSet ? value : other;
     }
-    const unknown = this.#take(/\$\((?:[^()]|\([^()]*\))*\)|`[^`]*`|\$\{[^}]*\}|\$[\s\S]?|`/y);
+    const unknown = this.#take(/\$\((?:[^()]|\([^()]*\))*\)|`[^`]*`?|\$\{[^}]*\}?|\$[\s\S]?/y);
     return unknownMark + unknown.replace(/\s/g, unknownBlank) + unknownMark;
   }
 

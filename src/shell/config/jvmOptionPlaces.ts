@@ -6,7 +6,7 @@ import { expandArgumentFiles } from "./argumentFiles.ts";
 import type { ConfigInput } from "./startArguments.ts";
 import { concernsServer, setsMemory, splitOptions, splitShellWords, type FlagWords } from "./jvmOptions.ts";
 import type { ConfigNotices } from "./configNotices.ts";
-import { readAssignments, unknownMark, writtenText, type Assignment } from "./javaEnv.ts";
+import { readAssignments, unknownMark, writtenText, type Assignment, type Assignments } from "./javaEnv.ts";
 
 export type Environment = Readonly<Record<string, string | undefined>>;
 
@@ -115,7 +115,7 @@ function filePlaces(file: string, env: Environment, notices: ConfigNotices): Fla
   const text = readShellFile(file, notices);
   if (text === null) return [];
   const own = new Set([...JVM_VARIABLES, ...SERVER_VARIABLES]);
-  const { variables, unread } = readAssignments(text, (name) =>
+  const { variables, unread } = readFileAssignments(file, text, (name) =>
     own.has(name) ? undefined : (env[name] ?? (name === "ZOOCFGDIR" ? dirname(file) : undefined)),
   );
   if (unread.length > 0) {
@@ -135,6 +135,14 @@ function filePlaces(file: string, env: Environment, notices: ConfigNotices): Fla
     return found === undefined ? [] : [knownWords(`${file} line ${found.line}`, found, notices)];
   });
   return [...heaps, ...autocreatePlaces(autocreate?.value, `${file} line ${autocreate?.line}`), ...places];
+}
+
+function readFileAssignments(file: string, ...input: Parameters<typeof readAssignments>): Assignments {
+  try {
+    return readAssignments(...input);
+  } catch (error) {
+    throw error instanceof ZabraError ? error.after(`${file} `) : error;
+  }
 }
 
 function readShellFile(file: string, notices: ConfigNotices): string | null {

@@ -174,7 +174,7 @@ function memberEntries(settings: Settings): ConfigEntry[] {
       );
   }
   return entries.map((entry) =>
-    entry.key.startsWith("group.") ? { ...entry, value: entry.value.replace(/:+$/, "") } : entry,
+    entry.key.startsWith("group.") ? { ...entry, value: entry.value.replace(/(?<!:):+$/, "") } : entry,
   );
 }
 

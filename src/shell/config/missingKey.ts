@@ -22,7 +22,7 @@ const FORMATS: readonly (readonly [name: string, pattern: RegExp])[] = [
   ["JSON", /^\s*[{[]\s*(["{[\]}]|$)/],
   ["XML", /^\s*</],
 ];
-const YAML = /^(---.*|\s*-\s.*|\s*[\w.-]+:\s*)$/m;
+const YAML = /^(---.*|[ \t]*-\s.*|[ \t]*[\w.-]+:\s*)$/m;
 
 /** Returns the format of a text that cannot contain any of our keys, or null. */
 export function foreignFormat(text: string): string | null {

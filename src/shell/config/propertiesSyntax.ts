@@ -29,11 +29,12 @@ interface LogicalLine {
  */
 export function parseJavaProperties(source: string | Uint8Array): PropertyEntry[] {
   const text = typeof source === "string" ? source : Buffer.from(source).toString("latin1");
-  const entries = new Map<string, PropertyEntry>();
+  const entries = new Map<string, PropertyEntry & { replacedLines: number[] }>();
   for (const logical of logicalLines(text)) {
     const { key, value, rawValue } = splitEntry(logical);
     const before = entries.get(key);
-    const replacedLines = before === undefined ? [] : [...before.replacedLines, before.line];
+    const replacedLines = before?.replacedLines ?? [];
+    if (before !== undefined) replacedLines.push(before.line);
     entries.set(key, { key, value, rawValue, line: logical.line, replacedLines });
   }
   return [...entries.values()];

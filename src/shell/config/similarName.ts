@@ -1,7 +1,11 @@
 import { serverKeyNames } from "./findKey.ts";
 
+/** A longer name resembles no key, and would be slow to compare. */
+const nameCharsMax = 200;
+
 /** Returns the known key that a misspelt name probably means, if there is one. */
 export function similarName(name: string): string | undefined {
+  if (name.length > nameCharsMax) return undefined;
   return nearName(name) ?? misspelt(name) ?? sameWords(name);
 }
 

@@ -208,7 +208,7 @@ export function decodeJavaLong(text: string): number | undefined {
 /** Parses like `Double.parseDouble`, except for its rare forms (hexadecimal, suffix d or f). */
 export function parseJavaDouble(text: string): number | undefined {
   const trimmed = text.trim();
-  return /^[+-]?([0-9]+\.?[0-9]*|\.[0-9]+)([eE][+-]?[0-9]+)?$/.test(trimmed) ? Number(trimmed) : undefined;
+  return /^[+-]?([0-9]+(\.[0-9]*)?|\.[0-9]+)([eE][+-]?[0-9]+)?$/.test(trimmed) ? Number(trimmed) : undefined;
 }
 
 /** Parses true or false in any case. Undefined for anything else. */

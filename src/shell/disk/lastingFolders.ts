@@ -179,7 +179,7 @@ function parsePlannedMounts(text: string): readonly string[] {
     .filter((line) => !line.startsWith("#"))
     .map((line) => unescaped(line.split(/\s+/).at(1) ?? ""))
     .filter((point) => point.startsWith("/"))
-    .map((point) => (point === "/" ? point : point.replace(/\/+$/, "")));
+    .map((point) => (point === "/" ? point : point.replace(/(?<!\/)\/+$/, "")));
 }
 
 /** Returns the mount that a path belongs to, or null. */

@@ -39,7 +39,7 @@ const SECRET_FIELDS = [
 ];
 
 /** Matches `user:<base64 of a SHA-1>`, an id of the digest scheme. Passwords can be guessed from it. */
-const DIGEST_ID = /([\w.@-]+):[A-Za-z0-9+/]{27}=/g;
+const DIGEST_ID = /(?<![\w.@-])([\w.@-]+):[A-Za-z0-9+/]{27}=/g;
 
 /**
  * Creates the log of a process: JSON lines, or short coloured lines on a terminal. Characters that could hide

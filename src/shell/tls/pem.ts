@@ -23,7 +23,7 @@ export interface PemKey {
   readonly encrypted: "no" | "pkcs8" | "old";
 }
 
-const BLOCK = /-----BEGIN ([A-Z0-9 ]+)-----\s+((?:(?!-----)[^])*)-----END \1-----/g;
+const BLOCK = /-----BEGIN ([A-Z0-9 ]+)-----\s+(?!\s)((?:(?!-----)[^])*)-----END \1-----/g;
 
 /** Splits a PEM text into its blocks. Decrypts nothing. Throws {@link StoreFormatError}. */
 export function parsePem(text: string): PemContent {

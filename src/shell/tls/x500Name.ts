@@ -115,7 +115,7 @@ function escapeValue(value: string): string {
   const escaped = value.replace(/[,=+<>#;"\\]/g, "\\$&").replaceAll("\0", "\\00");
   const start = escaped.search(/[^ \r]/);
   if (start < 0) return escaped.replace(/[ \r]/g, "\\$&");
-  const end = escaped.search(/[ \r]*$/);
+  const end = escaped.search(/(?<![ \r])[ \r]*$/);
   const blanks = (text: string): string => text.replace(/[ \r]/g, "\\$&");
   return blanks(escaped.slice(0, start)) + escaped.slice(start, end) + blanks(escaped.slice(end));
 }

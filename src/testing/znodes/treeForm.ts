@@ -91,7 +91,7 @@ function described(path: string, entry: unknown): Described {
 
 /** Tells whether a text is base64, also without the signs at its end. A single letter there has no byte. */
 function isBase64(text: string): boolean {
-  return /^[\w+/-]*={0,2}$/.test(text) && text.replace(/=+$/, "").length % 4 !== 1;
+  return /^[\w+/-]*={0,2}$/.test(text) && text.replace(/(?<!=)=+$/, "").length % 4 !== 1;
 }
 
 /** Reads the id of a session. Digits alone are hexadecimal, as in `sessions()`. */

@@ -8,7 +8,7 @@ const candidatesMax = 500;
 
 /** Returns what may stand in place of the last word of a line, and that word. */
 export async function completeLine(line: string, session: CliSession): Promise<[string[], string]> {
-  const word = /[^\s]*$/.exec(line)?.[0] ?? "";
+  const word = /(?<!\S)\S*$/.exec(line)?.[0] ?? "";
   const first = /^\s*(\S+)\s/.exec(line)?.[1];
   const choose = (all: readonly string[]): [string[], string] => [
     all.filter((each) => each.startsWith(word)).slice(0, candidatesMax),

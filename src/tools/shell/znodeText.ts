@@ -47,7 +47,7 @@ function zoneOf(date: Date): string {
 /** Reads `scheme:id:perms,…`. Complains of what it cannot read and leaves it out, as `AclParser` does. */
 export function parseAcl(text: string, output: CliOutput): ACL[] {
   // As with Java's `split`, commas at the end count for nothing.
-  const entries = text.replace(/(?!^),+$/, "").split(",");
+  const entries = text.replace(/(?<=^,|[^,]),+$/, "").split(",");
   return (/^,+$/.test(text) ? [] : entries).flatMap((entry) => {
     const first = entry.indexOf(":");
     const last = entry.lastIndexOf(":");

@@ -60,7 +60,7 @@ export async function askForSnapshot(
   const named = addresses.split(",").filter((address) => address.trim() !== "");
   for (const address of named.length === 0 ? [addresses] : named)
     try {
-      return await askOne(address.trim().replace(/\/+$/, ""), options);
+      return await askOne(address.trim().replace(/(?<!\/)\/+$/, ""), options);
     } catch (error) {
       signal?.throwIfAborted();
       refusals.push(`${address} ${errorText(error)}`);

@@ -30,6 +30,10 @@ export interface ParsedPattern {
 }
 
 const controls: Readonly<Record<string, number>> = { t: 9, n: 10, f: 12, r: 13, a: 7, e: 27 };
+/** Bounds the time that parsing needs. */
+const patternCharsMax = 8192;
+/** Bounds the recursion of the parser. */
+const depthMax = 200;
 const nobody: CharTest = () => false;
 
 /**
@@ -40,6 +44,7 @@ export class PatternParser {
   readonly #signs: readonly Sign[];
   readonly #names = new Map<string, number>();
   #at = 0;
+  #depth = 0;
   #groupCount = 0;
   /** The flags `i` and `s`, which last to the end of their group. */
   #anyCase = false;
@@ -48,6 +53,8 @@ export class PatternParser {
   #isBehind = false;
 
   constructor(pattern: string) {
+    if (pattern.length > patternCharsMax)
+      throw new Error(`it is longer than ${patternCharsMax} characters; split the rule`);
     this.#signs = withoutQuotes(pattern);
   }
 
@@ -86,8 +93,10 @@ export class PatternParser {
   }
 
   #alternatives(): Node {
+    if (++this.#depth > depthMax) throw new Error(`its groups are nested more than ${depthMax} deep`);
     const branches = [this.#sequence()];
     while (this.#takes("|")) branches.push(this.#sequence());
+    this.#depth--;
     return branches.length === 1 ? branches[0] : nodes.oneOf(branches);
   }
 
@@ -146,7 +155,7 @@ export class PatternParser {
     if (this.#takes("*")) return { least: 0, most: Infinity };
     if (this.#takes("+")) return { least: 1, most: Infinity };
     if (!this.#takes("{")) return null;
-    const [, least, comma, most] = /^(\d+)(,?)(\d*)$/.exec(this.#takeAll(/^\d+,?\d*$/)) ?? [];
+    const [, least, comma, most] = /^(\d+)(?!\d)(,?)(\d*)$/.exec(this.#takeAll(/^\d+(?:,\d*)?$/)) ?? [];
     const last = most === "" ? Infinity : Number(most);
     const bounds = { least: Number(least), most: comma === "" ? Number(least) : last };
     if (!this.#takes("}") || !(bounds.least <= bounds.most))
@@ -191,7 +200,7 @@ export class PatternParser {
 
   /** Reads flags such as `i` or `s-i`. Returns whether a group follows for which they are. */
   #flags(): boolean {
-    const flags = this.#takeAll(/^[a-zA-Z]*-?[a-zA-Z]*$/);
+    const flags = this.#takeAll(/^[a-zA-Z]*(?:-[a-zA-Z]*)?$/);
     const strange = /[^is-]/.exec(flags)?.[0];
     if (strange !== undefined)
       throw new Error(
@@ -207,7 +216,7 @@ export class PatternParser {
 
   /** Reads what `\` begins outside of a class. */
   #escaped(): Part {
-    const [, sign] = this.#signs.slice(this.#at);
+    const [, sign] = this.#signs.slice(this.#at, this.#at + 2);
     const found = placeOf(sign?.text);
     if (found !== undefined) {
       this.#at += 2;
@@ -280,24 +289,25 @@ export class PatternParser {
   }
 
   /** Reads a class with its brackets. */
-  #class(): CharTest {
+  #class(depth = 0): CharTest {
     this.#take();
     const isNegative = this.#takes("^");
-    const test = this.#classContent();
+    const test = this.#classContent(depth);
     if (!this.#takes("]")) throw new Error("a [ has no ] after it; write \\[");
     return isNegative ? not(test) : test;
   }
 
   /** Reads to the `]`, which is left. `&&` takes what both sides have; the right one goes to the end. */
-  #classContent(): CharTest {
+  #classContent(depth: number): CharTest {
+    if (depth > depthMax) throw new Error(`its classes are nested more than ${depthMax} deep`);
     let test: CharTest | null = null;
     while (this.#at < this.#signs.length && (this.#peek() !== "]" || test === null)) {
       if (this.#takes("&&")) {
         if (["]", "&"].includes(this.#peek())) throw new Error("&& has no class after it; write \\&\\&");
-        const [left, right] = [test, this.#classContent()];
+        const [left, right] = [test, this.#classContent(depth + 1)];
         return left === null ? right : (code) => left(code) && right(code);
       }
-      const more = this.#peek() === "[" ? this.#class() : this.#classRange();
+      const more = this.#peek() === "[" ? this.#class(depth + 1) : this.#classRange();
       test = test === null ? more : either(test, more);
     }
     return test ?? nobody;

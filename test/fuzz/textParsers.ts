@@ -1,0 +1,208 @@
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { parseConnectString } from "../../src/client/connectString.ts";
+import { readConfig } from "../../src/client/ensembleConfig.ts";
+import { isJson, jsonTokens } from "../../src/console/znode/jsonText.ts";
+import { parseAddress } from "../../src/core/auth/providers/ipAddress.ts";
+import { isX500Name } from "../../src/core/auth/providers/x500Syntax.ts";
+import { AuthToLocal } from "../../src/core/auth/sasl/authToLocal.ts";
+import { parseDirectives } from "../../src/core/auth/sasl/digestMd5Directives.ts";
+import { parseJaas } from "../../src/core/auth/sasl/jaasSyntax.ts";
+import { aclEntryIn, znodeIn } from "../../src/core/changes/lineForm.ts";
+import { JavaPattern } from "../../src/core/java/regex/javaPattern.ts";
+import { QuorumConfig } from "../../src/core/quorum/quorumConfig.ts";
+import { parseQuorumServer } from "../../src/core/quorum/quorumServer.ts";
+import { StatsTrack } from "../../src/core/tree/quota/statsTrack.ts";
+import { credentialsIn } from "../../src/shell/admin/login.ts";
+import { withoutSecrets } from "../../src/shell/admin/secrets.ts";
+import { parseArgumentFile } from "../../src/shell/config/argumentFiles.ts";
+import { readAssignments } from "../../src/shell/config/javaEnv.ts";
+import { loadConfig } from "../../src/shell/config/loadConfig.ts";
+import { readLogback } from "../../src/shell/config/logbackFile.ts";
+import { parseJavaProperties } from "../../src/shell/config/propertiesSyntax.ts";
+import { findScriptProperties } from "../../src/shell/config/startScripts.ts";
+import { parseWhitelist } from "../../src/shell/fourLetter/wordNames.ts";
+import { patternLayout } from "../../src/shell/log/logbackPattern.ts";
+import { formatLogLine } from "../../src/shell/log/logFormat.ts";
+import { decodeText } from "../../src/shell/textFile.ts";
+import { parsePem } from "../../src/shell/tls/pem.ts";
+import { splitLine } from "../../src/tools/shell/cliShell.ts";
+import { nodeCodec } from "../../src/tools/transfer/nodeCodec.ts";
+
+/** One row of the table that textFuzz.ts runs. */
+export interface TextParser {
+  readonly name: string;
+  /** Inputs that the fuzzer mutates. The parser must accept each of them. */
+  readonly samples: readonly string[];
+  /** Inputs that once broke a limit. They run before the random ones. */
+  readonly regressions?: readonly string[];
+  /** The built-in error class by which the parser rejects input. Any other built-in one is a crash. */
+  readonly rejectsWith?: ErrorConstructor;
+  /** @param directory A scratch directory. */
+  parse(text: string, directory: string): unknown;
+}
+
+const long = (unit: string): string => unit.repeat(100_000 / unit.length);
+
+function loadFiles(directory: string, files: Readonly<Record<string, string>>): unknown {
+  const all = { "zoo.cfg": "dataDir=$DATA\nclientPort=2181\n", "java.env": "", myid: "1\n", ...files };
+  for (const [name, text] of Object.entries(all)) writeFileSync(join(directory, name), text);
+  return loadConfig({ file: join(directory, "zoo.cfg"), env: { DATA: directory } });
+}
+
+const ENSEMBLE =
+  "dataDir=${DATA}\ninitLimit=5\nsyncLimit=2\nserver.1=a:1:2;2181\nserver.2=[::1]:3:4\nserver.3=c:5:6\n";
+
+/** Every parser of text that Zabra implements itself. krb5.conf is read by the system's GSSAPI library. */
+export const TEXT_PARSERS: readonly TextParser[] = [
+  {
+    name: "zoo.cfg",
+    samples: [
+      '# note\ndataDir="$DATA"\nexport clientPort = 2181;\ntickTime=2000 # ms\njute.maxbuffer=4MB\nmy.key=a\\\n b\n',
+      "dataDir=$DATA\nclientPort=2181\n4lw.commands.whitelist=ruok, stat\nadmin.commandURL=/a/\nsnapshotSizeFactor=0.33\n",
+      "dataDir=$DATA\nclientPort=2181\nssl.keyStore.password='a b'\nssl.keyStore.location=~/a\\b.p12\nadmin.hostNames=a:1\n",
+      `${ENSEMBLE}group.1=1:2:3\nweight.1=1\n`,
+    ],
+    regressions: [
+      `tickTime=1${long(" ")}x`,
+      long("a=1\n"),
+      `tickTime=${long("=")}`,
+      `a${long("\n")}b`,
+      `${long("a.")}=1`,
+    ],
+    parse: (text, directory) => loadFiles(directory, { "zoo.cfg": text }),
+  },
+  {
+    name: "myid",
+    samples: ["1\n"],
+    parse: (text, directory) => loadFiles(directory, { "zoo.cfg": ENSEMBLE, myid: text }),
+  },
+  {
+    name: "java.env",
+    samples: [
+      "#!/bin/sh\nA='-Da=b' # note\nexport JVMFLAGS=\"$A ${B:-x} \\\n -Xmx1g\"\nif [ -f x ]; then C=`d`; fi\nD=$(a (b)) && e\n",
+    ],
+    regressions: ['export A="-Xmx1g"\u00a0\n', "A=1\u3000\n", "\f", `A=x\n${"A=$A$A\n".repeat(40)}`],
+    parse: (text, directory) => [
+      readAssignments(text, () => undefined),
+      loadFiles(directory, { "java.env": text }),
+    ],
+  },
+  {
+    name: "JVM options",
+    samples: [
+      `-Xmx1g -Dzookeeper.snapCount=5 "-Da=b c" '-Dd=e -Df' -Dg=h\\ i -javaagent:jmx.jar=a:7000:b.yml`,
+    ],
+    parse: (text) => loadConfig({ keys: {}, overrides: { memory: true }, env: { JVMFLAGS: text } }),
+  },
+  {
+    name: "argument file",
+    samples: ["# note\n-Da=\"b \\\n  c\\t\" '-Dd'\r\n"],
+    parse: parseArgumentFile,
+  },
+  {
+    name: "start script",
+    samples: ['echo "-Da"\nJVMFLAGS="-Dzookeeper.skipACL=yes \\\n -Djute.maxbuffer=1" # note\n'],
+    parse: findScriptProperties,
+  },
+  {
+    name: "text encodings",
+    samples: ["a=b\r\nc=\xe4\0\n\x1a", "\xff\xfea\0=\0b\0\n\0", "abcd=1\ne\0=\0f\0"],
+    regressions: [`abcd=${long("\0")}b`],
+    parse: (text) => decodeText(Buffer.from(text, "latin1")),
+  },
+  { name: "properties", samples: ["! note\na\\ b : c\\u00e4\\\n  d\r\ne f\n"], parse: parseJavaProperties },
+  {
+    name: "redaction of zoo.cfg",
+    samples: ["# ssl.keyStore.password = a\nb.token=c\\\nd\n"],
+    regressions: [`#${long("a")}`],
+    parse: withoutSecrets,
+  },
+  {
+    name: "JAAS",
+    samples: ['/* a */ Server {\n  a.b.Module required // note\n  user_a="b\\"${c}" debug=true;\n};\n'],
+    parse: (text) => parseJaas(text, "jaas.conf", new Map([["c", "d"]])),
+  },
+  {
+    name: "logback.xml",
+    samples: [
+      '<configuration><!-- a --><property name="d" value="${e:-/f}"/><timestamp key="t" datePattern="yyyy"/>' +
+        '<appender name="F" class="RollingFileAppender"><File>${d}/&amp;</File><maxFileSize>1MB</maxFileSize>' +
+        "<pattern><![CDATA[%m%n]]></pattern></appender><root level='INFO'><appender-ref ref=\"F\"/></root></configuration>",
+    ],
+    parse: (text) =>
+      readLogback(text, { lookup: () => undefined, hostName: "a", now: new Date(0), readFile: () => null }),
+  },
+  {
+    name: "logback pattern",
+    samples: ["%d{yyyy-MM-dd'T'HH:mm} [myid:%X{myid}] - %-5p [%t:%C{1}@%L] - %m%n"],
+    parse: patternLayout,
+  },
+  { name: "log line", samples: ['{"level":30,"time":1,"msg":"a b","port":1}\n'], parse: formatLogLine },
+  {
+    name: "server line",
+    samples: ["a:1:2|[::1]:3:4:observer;0.0.0.0:5"],
+    parse: (text) => parseQuorumServer(1n, text),
+  },
+  {
+    name: "dynamic configuration",
+    samples: ["server.1=a:1:2:participant;b:3\nserver.2=[::1]:4:5;6\ngroup.1=1:2\nweight.1=1\nversion=1f"],
+    parse: (text) => [readConfig(Buffer.from(text)), QuorumConfig.fromText(text)],
+  },
+  {
+    name: "connect string",
+    samples: ["a:2181, [::1]:2182,b/app/c", "ws://a:8080/zk"],
+    rejectsWith: TypeError,
+    parse: parseConnectString,
+  },
+  { name: "shell line", samples: [`create -s /a "b c" 'd' world:anyone:r`], parse: splitLine },
+  {
+    name: "import line",
+    samples: [
+      '{"path":"/a/b","base64":"YQ==","acl":["digest:a:b:rw"],"ttlMs":5}',
+      '{"path":"/a","data":"b"}',
+    ],
+    parse: (text) => znodeIn(text, nodeCodec),
+  },
+  { name: "ACL entry", samples: ["digest:a:b=:cdrwa"], parse: aclEntryIn },
+  {
+    name: "JSON in the console",
+    samples: ['{"a": [1.5e3, "b\\"", null]}'],
+    parse: (text) => isJson(text) && jsonTokens(text),
+  },
+  {
+    name: "auth_to_local",
+    samples: ["RULE:[2:$1@$0](a.*@B)s/@.*/c/g DEFAULT"],
+    parse: (authToLocal) =>
+      new AuthToLocal({ authToLocal, defaultRealm: "B", removesHost: true, removesRealm: true }),
+  },
+  {
+    name: "Java regular expression",
+    samples: ["(?i)^(?<n>a|[b-d&&[^c]]+?)\\p{Alpha}{1,2}\\Qe\\E(?<=f)\\k<n>$"],
+    regressions: [`[${long("a")}`, "(".repeat(8000), "[".repeat(8000)],
+    parse: (text) => new JavaPattern(text),
+  },
+  {
+    name: "PEM",
+    samples: ["note\n-----BEGIN X509 CRL-----\nA: b\n\nYWJj\n-----END X509 CRL-----\n"],
+    parse: parsePem,
+  },
+  { name: "X.500 name", samples: ['CN=a\\,b+OU="c d", 1.2.3=#0401ff'], parse: isX500Name },
+  {
+    name: "IP address",
+    samples: ["10.0.0.1", "fe80::1:2"],
+    parse: (text) => parseAddress(text, 0, text.length, new Uint8Array(16)),
+  },
+  {
+    name: "DIGEST-MD5 directives",
+    samples: ['username="a\\"b", nc=00000001,qop=auth'],
+    parse: (text) => parseDirectives(Buffer.from(text)),
+  },
+  { name: "Authorization header", samples: ["digest a:b "], parse: credentialsIn },
+  {
+    name: "quota",
+    samples: ["count=1,bytes=-1=;byteHardLimit=5"],
+    parse: (text) => StatsTrack.parse(Buffer.from(text)),
+  },
+  { name: "four-letter whitelist", samples: ["ruok, stat,*"], parse: (text) => parseWhitelist(text, true) },
+];
