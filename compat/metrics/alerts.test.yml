@@ -115,3 +115,37 @@ tests:
         exp_alerts:
           - exp_labels: { job: zookeeper, instance: "a:1", severity: page }
             exp_annotations: { summary: "a:1 runs, but a write would fail: memory_short" }
+
+  # One observer in each state, one that is down, and one that compares no ACLs.
+  - interval: 15s
+    input_series:
+      - { series: 'up{job="zabra-observer", instance="down"}', values: "0x80" }
+      - series: zabra_observer_state{job="zabra-observer", instance="ok", state="ok"}
+        values: "1x80"
+      - series: zabra_observer_state{job="zabra-observer", instance="different", state="different"}
+        values: "1x80"
+      - series: zabra_observer_state{job="zabra-observer", instance="voters-differ", state="voters-differ"}
+        values: "1x80"
+      - series: zabra_observer_state{job="zabra-observer", instance="unproven", state="unproven"}
+        values: "1x80"
+      - series: zabra_observer_state{job="zabra-observer", instance="waiting", state="waiting"}
+        values: "1x80"
+      - series: zabra_observer_state{job="zabra-observer", instance="disconnected", state="disconnected"}
+        values: "1x80"
+      - series: zabra_observer_state{job="zabra-observer", instance="ok", state="waiting"}
+        values: "0x80"
+      - series: zabra_observer_acls_compared_total{job="zabra-observer", instance="ok"}
+        values: "0+300x80"
+      - series: zabra_observer_acls_compared_total{job="zabra-observer", instance="blind"}
+        values: "0x80"
+    promql_expr_test:
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples:
+          - { labels: '{alertname="ZooKeeperObserverDown", instance="down"}', value: 1 }
+          - { labels: '{alertname="ZooKeeperObserverDifferent", instance="different"}', value: 1 }
+          - { labels: '{alertname="ZooKeeperObserverVotersDiffer", instance="voters-differ"}', value: 1 }
+          - { labels: '{alertname="ZooKeeperObserverUnproven", instance="unproven"}', value: 1 }
+          - { labels: '{alertname="ZooKeeperObserverWaiting", instance="waiting"}', value: 1 }
+          - { labels: '{alertname="ZooKeeperObserverDisconnected", instance="disconnected"}', value: 1 }
+          - { labels: '{alertname="ZooKeeperObserverAclsUnchecked", instance="blind"}', value: 1 }

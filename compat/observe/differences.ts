@@ -1,8 +1,8 @@
 import { readdirSync } from "node:fs";
 import { join } from "node:path";
-import { changeByte } from "./changedByte.ts";
+import { changeByte } from "../../test/support/changedByte.ts";
 import { dataAt, flood, Load, newPath, put, session } from "./clients.ts";
-import { isProgress, Observer } from "./observer.ts";
+import { isProgress, Observer, signal } from "./observer.ts";
 import { Production, type Form } from "./production.ts";
 import { atUsualPorts, Relay, relayHost } from "./relay.ts";
 import { require, requireEqual, tell, until, type Check } from "./scene.ts";
@@ -47,7 +47,10 @@ async function inFolder(production: Production, kind: "snapshot" | "log"): Promi
   requireEqual(production.snapshotsSent() - snapshots, 0, "snapshots that would hide it");
 }
 
-/** @param perSecond Other writes. With none, the end of the writer's session is the only transaction that follows. */
+/**
+ * @param perSecond Other writes. With none, the end of the writer's session is the only transaction that
+ * follows.
+ */
 async function inTransaction(production: Production, perSecond: number): Promise<void> {
   const relay = await Relay.open(production);
   const observer = await Observer.start(production.addresses(relayHost));
@@ -57,6 +60,8 @@ async function inTransaction(production: Production, perSecond: number): Promise
   relay.change(`the data of ${path}.`);
   await putNeedle(production, path);
   await requireDifferent(observer, Date.now());
+  const { path: named, outliers } = observer.lines.at(-1) ?? {};
+  requireEqual([named, outliers], [path, [254]], "the znode and the outlier");
   requireEqual([relay.changedCount, production.snapshotsSent() - snapshots], [1, 0], "bytes and snapshots");
 }
 
@@ -69,7 +74,9 @@ async function inSnapshot(production: Production): Promise<void> {
   requireEqual([relay.changedCount, production.snapshotsSent() - snapshots], [1, 1], "bytes and snapshots");
 }
 
-/** Until the leader rests, its digests may be false ones from before the start. The first rest has to decide. */
+/**
+ * Until the leader rests, its digests may be false ones from before the start. The first rest has to decide.
+ */
 async function inSnapshotFlooded(production: Production): Promise<void> {
   const relay = await Relay.open(production);
   relay.change(await putNeedle(production));
@@ -105,11 +112,18 @@ async function amongVoters(form: Form): Promise<void> {
   require((await dataAt(await session(odd.port), path)) !== needle, "the follower has the right data");
   await Load.start(production.members, 200);
   const sinceMs = Date.now();
-  const { servers, zxid } = await observer.line("it tells that voters differ", isTold, 0, 150);
+  const {
+    servers,
+    zxid,
+    outliers,
+    path: named,
+  } = await observer.line("it tells that voters differ", isTold, 0, 150);
   tell(`told after ${Math.round((Date.now() - sinceMs) / 1000)} s: ${JSON.stringify({ zxid, servers })}`);
   require(Array.isArray(servers) && servers.includes(odd.sid), `server ${odd.sid} is not named`);
+  requireEqual([outliers, named], [[odd.sid], path], "the outlier and the znode");
   await observer.comparesMore();
-  await observer.stop();
+  signal(observer.pid, "SIGTERM");
+  requireEqual(await observer.ended(), 1, "the exit code while the voters differ");
 }
 
 const ways = {

@@ -168,10 +168,17 @@ export class Observer {
   async stop(name: NodeJS.Signals = "SIGTERM"): Promise<Line> {
     this.processes();
     this.#process.kill(name);
-    require((await this.ended()) === 0, `${name} does not end it with 0\n     ${this.story}`);
+    const exit = await this.ended();
+    // Without a first line it has compared nothing, which is no success.
+    const [code, differ] = "connectString" in this.first ? [0, 0] : [1, undefined];
+    require(exit === code, `${name} does not end it with ${code}\n     ${this.story}`);
     requireEqual(this.processes(), [], "processes that are left");
     const last = this.lines.at(-1) ?? {};
-    requireEqual([last["end"], typeof last["compared"], last["differ"]], ["stopped", "number", 0], "its end");
+    requireEqual(
+      [last["end"], typeof last["compared"], last["differ"]],
+      ["stopped", "number", differ],
+      "its end",
+    );
     const wrong = this.lines.filter((line) => "notJson" in line || line["event"] === "different");
     requireEqual(wrong, [], "lines that must not be");
     return last;

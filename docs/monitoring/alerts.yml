@@ -125,3 +125,59 @@ groups:
         annotations:
           summary: "the certificate of {{ $labels.instance }} has expired, and {{ $labels.shown_to }} refuse it"
           description: *renew
+
+  # For `zabra observe`, scraped as the job "zabra-observer".
+  - name: zabra-observer
+    rules:
+      - alert: ZooKeeperObserverDown
+        expr: up{job="zabra-observer"} == 0
+        for: 1m
+        labels: { severity: ticket }
+        annotations:
+          summary: "the observer {{ $labels.instance }} is down"
+          description: Read its last output line. Exit code 22 means that its tree differs from the ensemble's.
+
+      - alert: ZooKeeperObserverDifferent
+        expr: zabra_observer_state{job="zabra-observer", state="different"} == 1
+        labels: { severity: ticket }
+        annotations:
+          summary: "the tree of the observer {{ $labels.instance }} differs from the ensemble's"
+          description: Its last output line names the znode and the server. Keep its data directory.
+
+      - alert: ZooKeeperObserverVotersDiffer
+        expr: zabra_observer_state{job="zabra-observer", state="voters-differ"} == 1
+        labels: { severity: page }
+        annotations:
+          summary: "the observer {{ $labels.instance }} sees voters with different data"
+          description: The voters-differ line names the znode. That line and zabra_observer_outlier name the server.
+
+      - alert: ZooKeeperObserverUnproven
+        expr: zabra_observer_state{job="zabra-observer", state="unproven"} == 1
+        for: 5m
+        labels: { severity: ticket }
+        annotations:
+          summary: "the observer {{ $labels.instance }} cannot verify its tree"
+          description: Pass --admin-servers for a leader that is never idle, or --auth for an ensemble without digests.
+
+      - alert: ZooKeeperObserverWaiting
+        expr: zabra_observer_state{job="zabra-observer", state="waiting"} == 1
+        labels: { severity: ticket }
+        annotations:
+          summary: "the observer {{ $labels.instance }} waits for its next snapshot"
+          description: It takes at most one snapshot an hour, and compares nothing until then.
+
+      - alert: ZooKeeperObserverDisconnected
+        expr: zabra_observer_state{job="zabra-observer", state="disconnected"} == 1
+        for: 5m
+        labels: { severity: ticket }
+        annotations:
+          summary: "the observer {{ $labels.instance }} has no leader"
+          description: Check the ensemble, the network, and observe.log in the observer's data directory.
+
+      - alert: ZooKeeperObserverAclsUnchecked
+        expr: increase(zabra_observer_acls_compared_total{job="zabra-observer"}[15m]) == 0
+        for: 15m
+        labels: { severity: ticket }
+        annotations:
+          summary: "the observer {{ $labels.instance }} compares no ACLs"
+          description: Pass credentials that can read the znodes with --auth-file. See observe.log for the cause.

@@ -13,3 +13,7 @@ scrape_configs:
       - targets: ["zookeeper-1:7000", "zookeeper-2:7000", "zookeeper-3:7000"]
         # Each ensemble needs a name of its own. Otherwise the leader of one hides that another has none.
         labels: { ensemble: main }
+  # While you run `zabra observe --host 0.0.0.0`:
+  # - job_name: zabra-observer
+  #   static_configs:
+  #     - targets: ["observer:8080"]

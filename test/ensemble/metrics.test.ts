@@ -3,6 +3,8 @@ import { mkdtemp, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect } from "chai";
+import { noEvidence } from "../../src/tools/observe/evidence.ts";
+import { formatMetrics } from "../../src/tools/observe/observerMetrics.ts";
 import { makeCertificate } from "../support/certificates.ts";
 import { namesOfJava, namesThatStay, recordedNames } from "../support/metricNames.ts";
 import { alertQueries, dashboardQueries, missingIn } from "../support/promQueries.ts";
@@ -84,7 +86,9 @@ async function movedOn({ port }: TestMember): Promise<Set<string>> {
   return found;
 }
 
-/** A client that writes, reads behind its own writes, watches everything, and leaves an ephemeral and a watch. */
+/**
+ * A client that writes, reads behind its own writes, watches everything, and leaves an ephemeral and a watch.
+ */
 async function story(member: TestMember): Promise<RawClient> {
   const client = await RawClient.open(member.port);
   await client.connect(10_000);
@@ -188,8 +192,9 @@ describe("metrics of an ensemble", function () {
   });
 
   it("are all that the alerts and the dashboard ask for", () => {
+    const scrapes = [...scrapeByRole.values(), parsePrometheus(formatMetrics(noEvidence))];
     for (const [title, query] of [...alertQueries(), ...dashboardQueries()]) {
-      const reasons = Array.from(scrapeByRole.values(), (scrape) => missingIn(query, scrape));
+      const reasons = scrapes.map((scrape) => missingIn(query, scrape));
       expect(reasons, title).to.include(null);
     }
   });

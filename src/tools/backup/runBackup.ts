@@ -116,7 +116,9 @@ async function backUp({ backup, retention, isQuiet }: Task, signal: AbortSignal)
   await cleanUp(taken, { backup, retention, isQuiet }, note);
 }
 
-/** Warns about the directory of an observer that is not current. Stale copies must not displace good backups. */
+/**
+ * Warns about the directory of an observer that is not current. Stale copies must not displace good backups.
+ */
 async function checkObserver(from: string, { count, days }: Retention, signal: AbortSignal): Promise<void> {
   const directory = isAdminAddress(from) ? null : findObserverDirectory(from);
   const reason = directory === null ? null : await findStaleReason(directory, signal);

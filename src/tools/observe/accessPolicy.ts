@@ -27,7 +27,8 @@ const listingCommands: ReadonlySet<string> = new Set(["monitor", "hot_paths"]);
 
 /**
  * Decides what the observer serves without credentials. Anonymous clients can read only if they are on this
- * machine and the ensemble itself accepts them from here, so the copy is never easier to reach than the original.
+ * machine and the ensemble itself accepts them from here, so the copy is never easier to reach than the
+ * original.
  */
 export class AccessPolicy {
   readonly #options: ObserveOptions;
@@ -61,7 +62,10 @@ export class AccessPolicy {
     return !this.isRestricted && this.#isRootListable;
   }
 
-  /** The observer's own digest credentials, if they are all that a client on this machine needs for the ensemble. */
+  /**
+   * The observer's own digest credentials, if they are all that a client on this machine needs for the
+   * ensemble.
+   */
   get ensembleCredentials(): readonly (string | Uint8Array)[] {
     const entries = this.isMoreExposed ? [] : (this.#client.auth ?? []);
     return entries.filter(({ scheme }) => scheme === "digest").map(({ auth }) => auth);
@@ -71,7 +75,10 @@ export class AccessPolicy {
     return publicCommands.has(name) || (this.showsNames && listingCommands.has(name));
   }
 
-  /** Tries an anonymous session at each server. Call it again after an election, since settings change by restarts. */
+  /**
+   * Tries an anonymous session at each server. Call it again after an election, since settings change by
+   * restarts.
+   */
   async probe(): Promise<void> {
     if (this.isMoreExposed) return;
     const results = await Promise.all(

@@ -14,8 +14,9 @@ import type { GuestServer } from "../../shell/quorum/guest.ts";
 import { recordBytesMax } from "../transfer/storedState.ts";
 import { DigestProof } from "./digestProof.ts";
 import { explainsGap } from "./falseDigests.ts";
+import { describeDifference, findOutliers, type DifferenceDetails, type Evidence } from "./evidence.ts";
 import { isBefore, type FoundEnsemble } from "./findEnsemble.ts";
-import { ReadProof } from "./readProof.ts";
+import { ReadProof, type ZnodeDifference } from "./readProof.ts";
 import type { ReportLine } from "./reportLines.ts";
 import { askDigests, compareVoters } from "./voterDigests.ts";
 
@@ -31,18 +32,29 @@ const elsewhere = { remoteAddress: "elsewhere" };
 
 export interface ComparisonHost {
   tell(line: ReportLine): void;
-  differs(zxid: bigint, path?: string): void;
+  differs(zxid: bigint, details: DifferenceDetails): void;
+  failed(error: unknown): void;
 }
 
 /** Compares the tree of a guest with the ensemble's, and counts the ensemble's writes for its operators. */
 export class Comparison {
   readonly digests = new DigestProof();
+  /** Where the trees differ. It is set while the znode is still being searched for. */
+  differentAt: bigint | null = null;
   readonly #server: GuestServer;
-  readonly #found: FoundEnsemble;
   readonly #client: ConnectOptions;
   readonly #host: ComparisonHost;
   readonly #reader = new JuteReader(new Uint8Array(0), 0, 0, recordBytesMax);
+  /** Null until the tree is complete. */
   #reads: ReadProof | null = null;
+  #hasDigests: boolean;
+  /** The znodes of the last transaction, or of the first one whose digest did not match. */
+  #suspectPaths: readonly string[] = [];
+  /** When the walk last compared a znode, and its count at that time. */
+  #lastRead = { ms: steadyMs(), count: 0 };
+  /** What the walk has found among the voters. */
+  #walkGroups: GuestProof["voterGroups"] = [];
+  #walkOutliers: readonly number[] = [];
   #undigestedCount = 0;
   #sinceRootSet = Infinity;
   /** When the last digest fitted, or nothing was in doubt, and whether a long doubt was told. */
@@ -57,18 +69,34 @@ export class Comparison {
 
   constructor(server: GuestServer, found: FoundEnsemble, client: ConnectOptions, host: ComparisonHost) {
     this.#server = server;
-    this.#found = found;
     this.#client = client;
     this.#host = host;
+    this.#hasDigests = !isBefore(found.version, [3, 6, 0]);
     if (!server.data.loader.fitsDigest) this.digests.begin(true);
   }
 
   get proof(): GuestProof {
     return {
-      by: this.#reads !== null || isBefore(this.#found.version, [3, 6, 0]) ? "reads" : "digests",
-      compared: this.digests.compared + (this.#reads?.compared ?? 0),
-      voterGroups: this.#voterGroups,
+      by: this.#hasDigests ? "digests" : "reads",
+      compared: this.digests.compared + (this.#hasDigests ? 0 : (this.#reads?.compared ?? 0)),
+      voterGroups: this.#voterGroups.length > 0 ? this.#voterGroups : this.#walkGroups,
     };
+  }
+
+  get evidence(): Evidence {
+    const { compared, voterGroups } = this.proof;
+    const { compared: aclsCompared = 0, skipped: aclsSkipped = 0 } = this.#reads ?? {};
+    const isStalled = this.#hasDigests ? this.#isDoubtTold : steadyMs() - this.#lastRead.ms > unprovenMs;
+    let state: Evidence["state"] = isStalled || compared + aclsCompared === 0 ? "unproven" : "ok";
+    if (voterGroups.length > 0) state = "voters-differ";
+    if (this.#server.context.machines.core === null) state = "disconnected";
+    if (this.differentAt !== null) state = "different";
+    const outliers = [...new Set([...findOutliers(this.#voterGroups), ...this.#walkOutliers])];
+    return { state, compared, aclsCompared, aclsSkipped, outliers };
+  }
+
+  get #ownId(): number {
+    return Number(this.#server.context.config.ensemble?.sid);
   }
 
   /** See `GuestWitness.applied`. */
@@ -109,6 +137,7 @@ export class Comparison {
         bytes,
         clock.monotonicMs,
       );
+    if (!this.digests.hasMismatch) this.#suspectPaths = paths;
     for (const path of paths) this.#reads?.written(path);
     // Refusals have no digest.
     if (digest !== null) this.#undigestedCount = 0;
@@ -119,20 +148,82 @@ export class Comparison {
   tick(): void {
     const core = this.#noteRole();
     const zxid = this.digests.differsAt(steadyMs());
-    if (zxid !== null) return this.#host.differs(zxid);
+    if (zxid !== null) return this.reportDifference(zxid);
     if (core === null) return;
     this.#askForRest();
     this.#tellLongDoubt();
-    const isOld = isBefore(this.#found.version, [3, 6, 0]);
-    if (this.#reads !== null || (!isOld && this.#undigestedCount < undigestedMax)) return;
-    const { context, data } = this.#server;
-    if (!isOld) this.#host.tell({ event: "proof", proof: "reads" });
-    this.#reads = new ReadProof(this.#found.readers, this.#client, {
+    const count = this.#reads?.compared ?? 0;
+    if (count !== this.#lastRead.count) this.#lastRead = { ms: steadyMs(), count };
+    if (!this.#hasDigests || this.#undigestedCount < undigestedMax) return;
+    this.#hasDigests = false;
+    this.#host.tell({ event: "proof", proof: "reads" });
+  }
+
+  /** Starts to compare znodes with the servers at these client ports. Resolves after the first round. */
+  startWalk(addresses: readonly string[]): Promise<void> {
+    const { context } = this.#server;
+    this.#lastRead = { ms: steadyMs(), count: 0 };
+    this.#reads = new ReadProof(addresses, this.#client, {
       tree: () => context.machines.core?.tree ?? null,
+      hasDigests: () => this.#hasDigests,
       sync: () => new Promise((resolve) => this.#sync(resolve)),
-      differs: (path) => this.#host.differs(data.lastZxid, path),
+      onDifference: (difference) => this.#onZnodeDifference(difference),
+      onResolved: () => {
+        this.#walkGroups = [];
+        this.#walkOutliers = [];
+      },
       warn: (message) => context.log.warn(message),
     });
+    return this.#reads.started;
+  }
+
+  #onZnodeDifference(difference: ZnodeDifference): void {
+    const { path, differing, agreeing } = difference;
+    const details = describeDifference(difference, this.#ownId);
+    const zxid = this.differentAt ?? this.digests.suspectZxid ?? this.#server.data.lastZxid;
+    if (agreeing.length === 0) return this.#host.differs(zxid, details);
+    this.#walkGroups = [agreeing, differing].sort((a, b) => a[0] - b[0]);
+    this.#walkOutliers = details.outliers ?? [];
+    this.#reportVoters(zxid, this.#walkGroups, this.#walkOutliers, path);
+  }
+
+  #reportVoters(
+    zxid: bigint,
+    groups: GuestProof["voterGroups"],
+    outliers: readonly number[],
+    path?: string,
+  ): void {
+    const servers = groups.map(([id]) => id);
+    const location = path === undefined ? {} : { path };
+    this.#host.tell({
+      event: "voters-differ",
+      zxid: formatHex(zxid),
+      servers,
+      groups,
+      outliers,
+      ...location,
+    });
+  }
+
+  /**
+   * Ends the observation with a difference, after a search for the znode.
+   *
+   * @param known What is reported if the search finds nothing. By default, the leader's digest differs.
+   */
+  reportDifference(zxid: bigint, known?: DifferenceDetails): void {
+    if (this.differentAt !== null) return;
+    this.differentAt = zxid;
+    const leader = Number(this.#server.member.peer.currentVote.leader);
+    const outliers = findOutliers(this.#voterGroups);
+    const fallback = known ?? { servers: [leader], ...(outliers.length === 0 ? {} : { outliers }) };
+    Promise.resolve(this.#reads?.search(this.#suspectPaths) ?? null).then(
+      (found) =>
+        this.#host.differs(
+          zxid,
+          found === null ? fallback : { ...fallback, ...describeDifference(found, this.#ownId) },
+        ),
+      (error: unknown) => this.#host.failed(error),
+    );
   }
 
   #tellLongDoubt(): void {
@@ -182,9 +273,10 @@ export class Comparison {
     const seen = JSON.stringify(groups);
     if (seen === this.#seenGroups && seen !== JSON.stringify(this.#voterGroups)) {
       this.#voterGroups = groups;
-      const servers = groups.map(([id]) => id);
-      if (groups.length > 0)
-        this.#host.tell({ event: "voters-differ", zxid: formatHex(zxid), servers, groups });
+      if (groups.length > 0) {
+        const path = (await this.#reads?.search([]))?.path;
+        this.#reportVoters(zxid, groups, findOutliers(groups), path);
+      }
     }
     this.#seenGroups = seen;
     // These digests are no predictions, so they decide even if the leader never rests.
@@ -193,7 +285,8 @@ export class Comparison {
       own !== undefined &&
       !this.#server.data.tree.hasNonAsciiPaths() &&
       !idsByDigest.has(BigInt.asUintN(64, own.digest));
-    if (isOther && groups.length === 0 && this.digests.hasMismatch) this.#host.differs(zxid);
+    if (isOther && groups.length === 0 && this.digests.hasMismatch)
+      this.reportDifference(zxid, { servers: [...idsByDigest.values()].flat(), outliers: [this.#ownId] });
   }
 
   async stop(): Promise<void> {

@@ -18,7 +18,7 @@ export interface FoundEnsemble {
   /** Such as 3.9.5. */
   readonly version: string;
   readonly members: readonly QuorumServer[];
-  /** Client ports that have answered, as `host:port`. That of the leader comes last. */
+  /** Client ports that have answered, as `host:port`. The leader's comes last. */
   readonly readers: readonly string[];
   /** Null if no session could be had. */
   readonly landmarks: Landmarks | null;
@@ -42,6 +42,7 @@ interface Status {
 const answerMsMax = 4000;
 const answerBytesMax = 1024 * 1024;
 const landmarksMax = 20;
+const certificateHint = "the server probably rejects the client certificate, so check --cert and --key";
 
 /** Returns the error for something that is not possible. Its exit code is 1. */
 export function impossible(reason: string, advice: string): ZabraError {
@@ -95,6 +96,7 @@ export async function findEnsemble(
 async function askAll(addresses: readonly DialTarget[], client: ConnectOptions): Promise<Status[]> {
   const faults: string[] = [];
   let isAnyLooking = false;
+  const isTls = (client.tls ?? false) !== false;
   const ask = async (address: DialTarget): Promise<Status[]> => {
     try {
       const text = await askWord(address, "srvr", client);
@@ -102,11 +104,12 @@ async function askAll(addresses: readonly DialTarget[], client: ConnectOptions):
       const mode = /^Mode: (.*)$/m.exec(text)?.[1];
       if (version !== undefined && mode !== undefined && mode !== "read-only")
         return [{ address, version, mode }];
+      if (text === "" && isTls) throw new Error(`closed after the TLS handshake; ${certificateHint}`);
       const isLooking = mode !== undefined || text.includes("not currently serving");
       isAnyLooking ||= isLooking;
       faults.push(`${textOf(address)} (${isLooking ? "it has no leader" : "its answer is not ZooKeeper's"})`);
     } catch (error) {
-      faults.push(`${textOf(address)} (${errorCode(error) || connectFailure(asError(error))})`);
+      faults.push(`${textOf(address)} (${describeFailure(error, isTls)})`);
     }
     return [];
   };
@@ -117,8 +120,17 @@ async function askAll(addresses: readonly DialTarget[], client: ConnectOptions):
     `no ensemble answers at ${faults.sort().join(", ")}`,
     isAnyLooking
       ? "try again when it has a leader"
-      : "write the client ports of its servers, with --tls if they speak TLS",
+      : `write the client ports of its servers, ${isTls ? "those that use TLS" : "with --tls if they speak TLS"}`,
   );
+}
+
+function describeFailure(error: unknown, isTls: boolean): string {
+  const code = errorCode(error);
+  // In TLS 1.3, a server checks the client's certificate only after the client has finished the handshake.
+  const isRejected = isTls && /ALERT.*(CERTIFICATE|UNKNOWN_CA)|ECONNRESET|EPIPE/.test(code);
+  if (isRejected) return `${code}; ${certificateHint}`;
+  if (code === "ENOTFOUND" || code === "EAI_AGAIN") return `${code}: the name does not resolve`;
+  return code || connectFailure(asError(error));
 }
 
 function checkStatus({ address, version, mode }: Status): void {

@@ -2,6 +2,7 @@ import { delay, steadyMs } from "../../node/realTime.ts";
 import type { ZabraError } from "../../core/zabraError.ts";
 import { sayProgress } from "../transfer/progressLine.ts";
 import { impossible } from "./findEnsemble.ts";
+import type { GuestLog } from "./guestLog.ts";
 import { electionFault, learnerPortFault } from "./joinFaults.ts";
 import type { Observation } from "./observation.ts";
 
@@ -17,14 +18,8 @@ const restMsMax = 500;
 /**
  * Resolves when the guest has the whole tree, or when `signal` is aborted. Rejects with a `ZabraError` that
  * says why no leader answers. Once one has answered, the guest waits for the next one as long as it takes.
- *
- * @param warning Returns what the server has last logged about its connections.
  */
-export async function firstJoin(
-  guest: Observation,
-  warning: () => string,
-  signal: AbortSignal,
-): Promise<void> {
+export async function firstJoin(guest: Observation, log: GuestLog, signal: AbortSignal): Promise<void> {
   const { machines } = guest.server.context;
   const startMs = steadyMs();
   let examinedMs = startMs;
@@ -33,13 +28,13 @@ export async function firstJoin(
     await delay(lookMs);
     if (guest.leaderLink.wasAnswered || steadyMs() - examinedMs < examineMs) continue;
     const isLast = steadyMs() - startMs >= patienceMs;
-    const fault = await findFault(guest, warning());
+    const fault = await findFault(guest, log);
     examinedMs = steadyMs() + examineMs;
     if (isAnswered(guest)) continue;
     if (fault !== null) throw fault;
     if (isLast)
       throw impossible(
-        `no leader has let this observer in for ${patienceMs / 1000} s${warning() === "" ? "" : ` (${warning()})`}`,
+        `no leader has let this observer in for ${patienceMs / 1000} s${log.warning === "" ? "" : ` (${log.warning})`}`,
         "the logs of the voters say why; --config takes the keys for TLS and logins between servers",
       );
   }
@@ -53,7 +48,7 @@ function isAnswered({ leaderLink }: Observation): boolean {
   return leaderLink.wasAnswered;
 }
 
-async function findFault(guest: Observation, warning: string): Promise<ZabraError | null> {
+async function findFault(guest: Observation, log: GuestLog): Promise<ZabraError | null> {
   const { context, member } = guest.server;
   const { ensemble } = context.config;
   const { called } = guest.leaderLink;
@@ -65,10 +60,12 @@ async function findFault(guest: Observation, warning: string): Promise<ZabraErro
       "write the client ports of all members, or name each one, as in --server 1=zk1:2888:3888",
     );
   if (called === null) {
-    const silent = voters.filter(({ sid }) => !guest.heardOf.has(sid)).flatMap(({ addresses }) => addresses);
-    const ports = silent.map(({ host, electionPort }) => ({ host, port: electionPort }));
+    const silent = voters.filter(({ sid }) => !guest.heardOf.has(sid));
+    const ports = silent.flatMap(({ sid, addresses }) =>
+      addresses.map(({ host, electionPort }) => ({ sid, host, port: electionPort })),
+    );
     const heardCount = guest.heardOf.size;
-    const fault = ports.length === 0 ? null : await electionFault(ports, ensemble, warning);
+    const fault = ports.length === 0 ? null : await electionFault(ports, ensemble, log.connectionErrors);
     // A machine that is slow has not failed.
     return guest.heardOf.size === heardCount && guest.leaderLink.called === null ? fault : null;
   }

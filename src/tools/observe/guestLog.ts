@@ -8,6 +8,8 @@ export class GuestLog {
   readonly log: Log;
   /** The last warning or error; empty if there was none. */
   warning = "";
+  /** The last message about a failed or lost election connection, by server ID. */
+  readonly connectionErrors = new Map<bigint, string>();
   /** Why the server has ended by itself. */
   fatal = "the server has ended";
   readonly #file: LogFile;
@@ -17,6 +19,11 @@ export class GuestLog {
     const write = (line: string): void => {
       file.write(line);
       const { level, msg } = JSON.parse(line) as { readonly level: string; readonly msg: string };
+      const failure =
+        /^(?:cannot reach server (\d+)|(?:election connection to )?server (\d+) (?:is gone|does not let))/.exec(
+          msg,
+        );
+      if (failure !== null) this.connectionErrors.set(BigInt(failure[1] ?? failure[2]), msg);
       if (level === "fatal") this.fatal = msg;
       else if (level !== "info") this.warning = msg;
     };

@@ -22,15 +22,15 @@ const answerMsMax = 3000;
  * Finds out why voters do not answer at their election ports. It speaks to them in ways that they log as
  * errors, so it is for a start that is failing. Null if it finds no reason.
  *
- * @param warning What the server has last logged about its connections; empty if nothing.
+ * @param errors What the server has last logged about its connection to each voter.
  */
 export async function electionFault(
-  ports: readonly DialTarget[],
+  ports: readonly (DialTarget & { readonly sid: bigint })[],
   { sid, tls, sasl }: EnsembleConfig,
-  warning: string,
+  errors: ReadonlyMap<bigint, string>,
 ): Promise<ZabraError | null> {
   const closed = await closedOf(ports);
-  const open = ports.find((port) => !closed.includes(port));
+  const open = ports.find((port) => !closed.has(port));
   if (open === undefined) return closedFault("election", closed);
   const place = hostAndPort(open.host, open.port);
   if (tls === null && (await speaksTls(open)))
@@ -43,9 +43,18 @@ export async function electionFault(
       `the servers want a login from each other (SASL, ${place})`,
       "name a file with the keys quorum.auth.* and java.security.auth.login.config by --config",
     );
-  if (warning !== "" && (tls !== null || sasl !== null))
-    return impossible(warning, "compare the keys for TLS and logins in --config with those of a member");
-  return closed.length > 0 ? closedFault("election", closed) : null;
+  // A member that is down must not be blamed for what a running one does.
+  const error = errors.get(open.sid);
+  if (error === undefined || (tls === null && sasl === null))
+    return closed.size > 0 ? closedFault("election", closed) : null;
+  // In TLS 1.3, a server checks the certificate only after the connecting side has finished the handshake.
+  if (tls !== null && error.includes(" is gone: "))
+    return impossible(
+      `server ${open.sid} at ${place} closes the connection after the TLS handshake, so it probably rejects ` +
+        `this observer's certificate (${error.replace(/^.*? is gone: /, "")})`,
+      "in --config, set ssl.quorum.keyStore to a certificate for this machine that the members trust",
+    );
+  return impossible(error, "compare the keys for TLS and logins in --config with those of a member");
 }
 
 /** Returns the error for a port for learners that cannot be reached. Null if it is open. */
@@ -54,10 +63,17 @@ export async function learnerPortFault(
   ports: readonly DialTarget[],
 ): Promise<ZabraError | null> {
   const closed = await closedOf(ports);
-  return closed.length === ports.length ? closedFault(kind, closed) : null;
+  return closed.size === ports.length ? closedFault(kind, closed) : null;
 }
 
-function closedFault(kind: string, ports: readonly DialTarget[]): ZabraError {
+function closedFault(kind: string, closed: ReadonlyMap<DialTarget, string>): ZabraError {
+  const ports = [...closed.keys()];
+  const unresolved = ports.filter((port) => /^(ENOTFOUND|EAI_)/.test(closed.get(port) ?? ""));
+  if (unresolved.length > 0)
+    return impossible(
+      `this machine cannot resolve the member name ${[...new Set(unresolved.map(({ host }) => host))].join(", ")}`,
+      "add it to DNS or /etc/hosts, or name each member by its address, as in --server 1=10.0.0.1:2888:3888",
+    );
   const places = ports.map(({ host, port }) => hostAndPort(host, port)).join(", ");
   return impossible(
     `the ${kind} ${ports.length === 1 ? `port ${places} is` : `ports ${places} are`} closed to this machine`,
@@ -65,9 +81,12 @@ function closedFault(kind: string, ports: readonly DialTarget[]): ZabraError {
   );
 }
 
-async function closedOf(ports: readonly DialTarget[]): Promise<DialTarget[]> {
-  const areOpen = await Promise.all(ports.map((port) => tried(connect(port), "connect")));
-  return ports.filter((_, i) => !Array.isArray(areOpen[i]));
+/** Returns the ports that cannot be reached, each with its error code. */
+async function closedOf(ports: readonly DialTarget[]): Promise<Map<DialTarget, string>> {
+  const outcomes = await Promise.all(ports.map((port) => tried(connect(port), "connect")));
+  return new Map(
+    ports.flatMap((port, i) => (Array.isArray(outcomes[i]) ? [] : [[port, errorCode(outcomes[i])] as const])),
+  );
 }
 
 async function speaksTls(port: DialTarget): Promise<boolean> {

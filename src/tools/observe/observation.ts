@@ -9,11 +9,13 @@ import { QuorumConfig } from "../../core/quorum/quorumConfig.ts";
 import type { GuestProof } from "../../core/stats/feedForm.ts";
 import type { Proposed } from "../../core/zab/roleOwner.ts";
 import { ZabraError } from "../../core/zabraError.ts";
+import { wallMs } from "../../node/realTime.ts";
 import type { Guest, GuestServer } from "../../shell/quorum/guest.ts";
 import type { PacketStream } from "../../shell/quorum/packetSocket.ts";
 import { hostAndPort } from "../../shell/running/serverAddress.ts";
 import type { AccessPolicy } from "./accessPolicy.ts";
 import { Comparison } from "./comparison.ts";
+import { noEvidence, type DifferenceDetails, type Evidence } from "./evidence.ts";
 import { askEach, impossible, type FoundEnsemble } from "./findEnsemble.ts";
 import { GentleLink } from "./gentleLink.ts";
 import type { MemberList } from "./memberList.ts";
@@ -25,8 +27,8 @@ import type { ReportLine } from "./reportLines.ts";
 
 /** Why an observation ends. */
 export type Ending =
-  | { readonly kind: "stopped" }
-  | { readonly kind: "different"; readonly zxid: bigint; readonly path?: string | undefined }
+  | { readonly kind: "stopped"; readonly isTimeUp?: true }
+  | { readonly kind: "different"; readonly zxid: bigint; readonly details?: DifferenceDetails | undefined }
   | { readonly kind: "failed"; readonly error: unknown };
 
 export interface ObservationParts {
@@ -60,6 +62,8 @@ export class Observation implements Guest {
   readonly #parts: ObservationParts;
   #opened: { readonly server: GuestServer; readonly comparison: Comparison } | null = null;
   #link: GentleLink | null = null;
+  /** When the next snapshot is allowed, in ms since 1970. */
+  #waitingUntilMs = 0;
 
   constructor(parts: ObservationParts) {
     this.#parts = parts;
@@ -85,6 +89,12 @@ export class Observation implements Guest {
     return this.#opened?.comparison.proof ?? { by: "digests", compared: 0, voterGroups: [] };
   }
 
+  get evidence(): Evidence {
+    const evidence = this.#opened?.comparison.evidence ?? noEvidence;
+    const isWaiting = evidence.state === "disconnected" && wallMs() < this.#waitingUntilMs;
+    return isWaiting ? { ...evidence, state: "waiting" } : evidence;
+  }
+
   isPublicCommand(name: string): boolean {
     return this.#parts.policy.isPublicCommand(name);
   }
@@ -96,7 +106,7 @@ export class Observation implements Guest {
 
   *exportMetrics(texts: Iterable<string>): Generator<string> {
     for (const text of texts) yield this.#parts.policy.showsNames ? text : omitZnodeNames(text);
-    yield formatMetrics(this.proof);
+    yield formatMetrics(this.evidence);
   }
 
   opened(server: GuestServer): void {
@@ -106,7 +116,8 @@ export class Observation implements Guest {
     folder.note({ members: memberPlaces(members) });
     const comparison = new Comparison(server, found, client, {
       tell,
-      differs: (zxid, path) => end({ kind: "different", zxid, path }),
+      differs: (zxid, details) => end({ kind: "different", zxid, details }),
+      failed: (error) => end({ kind: "failed", error }),
     });
     this.#opened = { server, comparison };
   }
@@ -115,13 +126,16 @@ export class Observation implements Guest {
     const { folder, options, tell, end } = this.#parts;
     this.#link = new GentleLink(link, folder, options.snapshotBytesMax, {
       mayReplace: () => {
-        const zxid = this.changedAt ?? this.comparison.digests.suspectZxid;
+        const zxid = this.changedAt ?? this.comparison.differentAt ?? this.comparison.digests.suspectZxid;
         // A snapshot would hide the fault.
         if (zxid !== null) end({ kind: "different", zxid });
         else this.comparison.replacing();
         return zxid === null;
       },
-      waits: (untilMs) => tell({ event: "waiting", until: new Date(untilMs).toISOString() }),
+      waits: (untilMs) => {
+        this.#waitingUntilMs = untilMs;
+        tell({ event: "waiting", until: new Date(untilMs).toISOString() });
+      },
       failed: (error) => end({ kind: "failed", error }),
     });
     return this.#link;

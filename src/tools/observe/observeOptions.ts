@@ -9,7 +9,8 @@ import { readToolWords } from "../transfer/toolWords.ts";
 export const observeHelp = `Usage: zabra observe <host:port[,host:port...]> [options]
 
 Follows a running ensemble as an observer that no list names, and compares its own tree with the leader's.
-The addresses are client ports. The ensemble needs no change. Nothing is written to it.
+The addresses are client ports. Name all members: znodes and ACLs are compared with each of them.
+The ensemble needs no change. Nothing is written to it.
 Run it on a server, not on a laptop: a machine that sleeps in the middle of a snapshot fills the leader's memory.
 
   --data-dir <folder>     where its copy of all znodes is kept; zabra-observe by default
@@ -26,7 +27,7 @@ Run it on a server, not on a laptop: a machine that sleeps in the middle of a sn
   --tls, --ca, --cert, --key, --auth, --auth-file, --client-configuration
                           for the client ports, as in zabra shell
 
-Exit codes: 0 stopped, 1 not possible, 2 bad arguments, 22 the trees differ.
+Exit codes: 0 stopped with no difference, 1 failed or proved nothing, 2 bad arguments, 22 the trees differ.
 `;
 
 /** What a command line asks of `zabra observe`. */

@@ -20,6 +20,7 @@ import { userOfFolder } from "../../shell/disk/folderLock.ts";
 import { ownerText } from "../../shell/disk/folderOwner.ts";
 import { recordPath } from "../transfer/backupRecord.ts";
 import { heartbeatName, notesName, readMyid } from "../transfer/observerDirectory.ts";
+import type { DifferenceDetails } from "./evidence.ts";
 import { impossible, type FoundEnsemble } from "./findEnsemble.ts";
 
 /** What observe.json keeps from one start to the next. Zxids and digests are written `0x…`. */
@@ -36,6 +37,7 @@ export interface FolderNotes {
   readonly digest?: string;
   /** Where the trees were found to differ. */
   readonly different?: string;
+  readonly details?: DifferenceDetails;
 }
 
 const another = "name another folder with --data-dir";

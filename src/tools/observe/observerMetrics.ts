@@ -1,5 +1,5 @@
-import type { GuestProof } from "../../core/stats/feedForm.ts";
-import { singleText } from "../../shell/metrics/prometheusFormat.ts";
+import { familyText, sampleText, singleText } from "../../shell/metrics/prometheusFormat.ts";
+import { observerStates, type Evidence } from "./evidence.ts";
 
 /** Removes the samples that are labeled with the name of a top-level znode. */
 export function omitZnodeNames(text: string): string {
@@ -7,6 +7,26 @@ export function omitZnodeNames(text: string): string {
 }
 
 /** Returns the metrics that only the observer has. */
-export function formatMetrics({ compared }: GuestProof): string {
-  return singleText("zabra_compared_total", "counter", compared, "Successful comparisons with the ensemble");
+export function formatMetrics({ state, compared, aclsCompared, aclsSkipped, outliers }: Evidence): string {
+  return [
+    singleText("zabra_compared_total", "counter", compared, "Successful comparisons with the ensemble"),
+    singleText(
+      "zabra_observer_acls_compared_total",
+      "counter",
+      aclsCompared,
+      "Znodes found equal, with their ACLs",
+    ),
+    singleText(
+      "zabra_observer_acls_skipped_total",
+      "counter",
+      aclsSkipped,
+      "Znodes that the observer could not read",
+    ),
+    familyText("zabra_observer_state", "gauge", "1 for the observer's current state"),
+    ...observerStates.map((each) =>
+      sampleText("zabra_observer_state", Number(each === state), { state: each }),
+    ),
+    familyText("zabra_observer_outlier", "gauge", "1 for each voter that disagrees with the others"),
+    ...outliers.map((id) => sampleText("zabra_observer_outlier", 1, { server: String(id) })),
+  ].join("");
 }

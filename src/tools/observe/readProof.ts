@@ -1,166 +1,202 @@
-import { JuteWriter } from "../../../protocol/jute/writer.ts";
-import { Stat } from "../../../protocol/records/client.ts";
-import { connect, type ConnectOptions } from "../../client/node/nodeClient.ts";
-import type { ZooKeeper } from "../../client/zooKeeper.ts";
-import { NoAuthError, NoNodeError } from "../../client/zooKeeperErrors.ts";
-import { isOwn } from "../../core/changes/ownPaths.ts";
-import { childrenOf } from "../../core/changes/znodeWalk.ts";
-import { errorText } from "../../core/thrown.ts";
-import { noNode } from "../../core/tree/nodeRef.ts";
+import type { ConnectOptions } from "../../client/node/nodeClient.ts";
 import type { Tree } from "../../core/tree/tree.ts";
-import { delay } from "../../node/realTime.ts";
+import { delay, steadyMs } from "../../node/realTime.ts";
+import { TreeWalk } from "./treeWalk.ts";
+import { VoterSessions, type VoterSession } from "./voterSessions.ts";
+import { compareZnode, copyZnode, isUnchanged, type Znode } from "./znodeComparison.ts";
 
 const roundMs = 1000;
+const readTimeoutMs = 10_000;
+/** How long a write may take to reach the observer, and how long a leader may take to apply it. */
 const writeMs = 300;
+const applyMs = 700;
 /** Znodes of a round. Half of them at most are those that were written last; the others walk the tree. */
 const readsMax = 20;
+/** Where digests cover the data, the walk does not download larger znodes. */
+const smallDataBytes = 16 * 1024;
+/** Limits for the load that the search for a differing znode puts on each server. */
+const searchBatchSize = 50;
+const searchPauseMs = 20;
+const searchTimeoutMs = 20_000;
+
+/** A znode that is not the same everywhere, with the IDs of the servers that have answered. */
+export interface ZnodeDifference {
+  readonly path: string;
+  /** Servers whose znode is not the observer's. Never empty. */
+  readonly differing: readonly number[];
+  readonly agreeing: readonly number[];
+}
 
 export interface ReadProofHost {
   /** The tree while this server follows a leader, else null. */
   tree(): Tree | null;
+  /** Whether digests compare the data of znodes. */
+  hasDigests(): boolean;
   /** Resolves with true when the tree has all that is committed now, with false if the leader is gone. */
   sync(): Promise<boolean>;
-  differs(path: string): void;
+  onDifference(difference: ZnodeDifference): void;
+  /** The znode that was reported last no longer differs. */
+  onResolved(): void;
   warn(message: string): void;
 }
 
-interface Znode {
-  readonly data: Uint8Array;
-  readonly stat: Stat;
+interface Reading extends ZnodeDifference {
+  readonly own: Znode;
 }
 
 /**
- * Compares znodes with a voter, where transactions have no digests. A znode differs only if it was the same
- * here before and after the voter was asked. So no write in between can look like a difference.
+ * Walks the tree slowly and compares znodes, including their ACLs, with each server. A znode differs only if
+ * it was the same here before and after the servers were read, so a concurrent write is never a difference.
  */
 export class ReadProof {
-  /** Znodes that were equal. */
+  /** Znodes that were equal, and znodes that no server let the session read. */
   compared = 0;
+  skipped = 0;
+  /** Resolves after the first round. */
+  readonly started: Promise<void>;
   readonly #host: ReadProofHost;
   readonly #stopped = new AbortController();
+  readonly #sessions: VoterSessions;
   readonly #written = new Set<string>();
-  /** Znodes that the walk has not visited yet, by parent. */
-  readonly #walk: { readonly prefix: string; readonly names: string[] }[] = [];
   readonly #done: Promise<void>;
+  #walk = new TreeWalk();
+  /** The znode that was reported last. Each round reads it again. */
+  #reported: ZnodeDifference | null = null;
 
-  /** @param readers Client ports, in the order in which they are tried. */
-  constructor(readers: readonly string[], client: ConnectOptions, host: ReadProofHost) {
+  /** @param addresses Client ports. */
+  constructor(addresses: readonly string[], client: ConnectOptions, host: ReadProofHost) {
     this.#host = host;
-    this.#done = this.#run(readers, client);
+    this.#sessions = new VoterSessions(addresses, client, this.#stopped.signal, (text) => host.warn(text));
+    // An unresponsive server must not delay the others.
+    this.started = Promise.race([this.#sessions.started, this.#pause(roundMs)]).then(() => this.#round());
+    this.#done = this.#run();
   }
 
   /** A transaction has changed a znode. */
   written(path: string): void {
-    if (this.#written.size < readsMax / 2) this.#written.add(path);
+    if (this.#written.size < readsMax / 2 && !/^\/zookeeper(\/|$)/.test(path)) this.#written.add(path);
   }
 
-  /** Ends the session at the voter. */
+  /** Closes the sessions. */
   async stop(): Promise<void> {
     this.#stopped.abort();
-    await this.#done;
+    await Promise.all([this.#done, this.#sessions.closed]);
   }
 
-  async #run(readers: readonly string[], client: ConnectOptions): Promise<void> {
-    const { signal } = this.#stopped;
-    for (let turn = 0; !signal.aborted; turn++) {
-      const reader = readers[turn % readers.length];
-      let zk: ZooKeeper | null = null;
-      try {
-        zk = await connect(reader, { ...client, sessionTimeoutMs: 10_000, oneRound: true, signal });
-        for (;;) {
-          await this.#round(zk, signal);
-          await delay(roundMs, null, { signal });
-        }
-      } catch (error) {
-        if (!this.#stopped.signal.aborted) this.#host.warn(`no znodes from ${reader}: ${errorText(error)}`);
-      }
-      await zk?.close();
-      await delay(roundMs, null, { signal }).catch(() => undefined);
+  /** Searches for a znode that differs, starting with `candidates`. Null if none is found in time. */
+  async search(candidates: readonly string[]): Promise<ZnodeDifference | null> {
+    await this.started;
+    const walk = new TreeWalk();
+    const untilMs = steadyMs() + searchTimeoutMs;
+    let paths = candidates.slice(0, searchBatchSize);
+    for (let tree = this.#host.tree(); tree !== null && steadyMs() < untilMs; tree = this.#host.tree()) {
+      const found = await this.#confirm(tree, await this.#read(copyZnodes(tree, paths, Infinity)));
+      if (found.length > 0) return found[0];
+      if (walk.isDone || this.#stopped.signal.aborted || this.#sessions.connected.length === 0) break;
+      await this.#pause(searchPauseMs);
+      paths = walk.next(tree, searchBatchSize);
+    }
+    return null;
+  }
+
+  async #pause(ms: number): Promise<void> {
+    await delay(ms, null, { signal: this.#stopped.signal }).catch(() => undefined);
+  }
+
+  async #run(): Promise<void> {
+    await this.started;
+    while (!this.#stopped.signal.aborted) {
+      await this.#pause(roundMs);
+      await this.#round();
     }
   }
 
-  async #round(zk: ZooKeeper, stopped: AbortSignal): Promise<void> {
+  async #round(): Promise<void> {
     const tree = this.#host.tree();
-    if (tree === null) return;
-    const paths = this.#choose(tree);
-    const before = paths.map((path) => znodeAt(tree, path));
-    const signal = AbortSignal.any([stopped, AbortSignal.timeout(10_000)]);
-    await zk.sync({ signal });
-    const theirs = await Promise.all(paths.map((path) => zk.get(path, { signal }).catch(absence)));
-    let unequal = paths.flatMap((path, i) => {
-      const [own, other] = [before[i], theirs[i]];
-      if (own === null || other === "hidden") return [];
-      if (other === "missing" || !isSame(own, other)) return [{ path, own }];
-      this.compared++;
-      return [];
-    });
-    const isUnchanged = ({ path, own }: (typeof unequal)[number]): boolean => {
-      const after = znodeAt(tree, path);
-      return after !== null && isSame(own, after) && own.stat.pzxid === after.stat.pzxid;
-    };
-    // Mostly a write is on its way here. A leader of 3.4 logs each sync, so that comes last.
-    if (unequal.length > 0) await delay(writeMs, null, { signal });
-    unequal = this.#host.tree() === tree ? unequal.filter(isUnchanged) : [];
-    if (unequal.length === 0 || !(await this.#host.sync())) return;
-    const found = unequal.find(isUnchanged);
-    if (found !== undefined) this.#host.differs(found.path);
-  }
-
-  #choose(tree: Tree): string[] {
-    const paths = new Set(this.#written);
+    const serverCount = this.#sessions.connected.length;
+    if (tree === null || serverCount === 0 || this.#stopped.signal.aborted) return;
+    if (this.#walk.isDone) this.#walk = new TreeWalk();
+    const reported = this.#reported;
+    const paths = new Set([...(reported === null ? [] : [reported.path]), ...this.#written]);
     this.#written.clear();
-    if (this.#walk.length === 0) this.#walk.push({ prefix: "", names: [""] });
-    for (let top = this.#walk.at(-1); top !== undefined && paths.size < readsMax; top = this.#walk.at(-1)) {
-      const name = top.names.pop();
-      if (name === undefined) {
-        this.#walk.pop();
-        continue;
-      }
-      const path = `${top.prefix}/${name}`;
-      const ref = tree.find(path);
-      // Each server writes /zookeeper by itself.
-      if (ref === noNode || path === "/zookeeper") continue;
-      paths.add(path);
-      this.#walk.push({ prefix: path === "/" ? "" : path, names: childrenOf(tree, ref) });
+    for (const path of this.#walk.next(tree, readsMax - paths.size)) paths.add(path);
+    const dataBytesMax = this.#host.hasDigests() ? smallDataBytes : Infinity;
+    const readings = await this.#read(copyZnodes(tree, [...paths], dataBytesMax));
+    for (const { differing, agreeing } of readings)
+      if (differing.length === 0 && agreeing.length > 0) this.compared++;
+      else if (differing.length === 0) this.skipped++;
+    if (reported !== null && isResolved(reported, readings)) {
+      this.#reported = null;
+      this.#host.onResolved();
     }
-    return [...paths].filter((path) => !isOwn(path));
+    const found = await this.#confirm(tree, readings);
+    // A znode that no server confirms is the worse finding.
+    const next =
+      found.find(({ agreeing }) => agreeing.length === 0 && this.#isConclusive(found)) ?? found.at(0);
+    if (next === undefined || (this.#reported !== null && !this.#isConclusive([next]))) return;
+    this.#reported = next;
+    this.#host.onDifference(next);
+  }
+
+  /**
+   * Whether a znode differs on every server that answered, and not only on those that are known to differ.
+   */
+  #isConclusive(found: readonly ZnodeDifference[]): boolean {
+    const known = this.#reported?.differing ?? [];
+    return found.some(
+      ({ agreeing, differing }) => agreeing.length === 0 && differing.some((id) => !known.includes(id)),
+    );
+  }
+
+  /** Compares znodes with each connected server. */
+  async #read(znodes: readonly Znode[]): Promise<Reading[]> {
+    const signal = AbortSignal.any([this.#stopped.signal, AbortSignal.timeout(readTimeoutMs)]);
+    const readFrom = async (session: VoterSession): Promise<string[]> => {
+      try {
+        await session.zk.sync({ signal });
+        return await Promise.all(znodes.map((own) => compareZnode(own, session.zk, signal)));
+      } catch (error) {
+        session.failure ??= error;
+        return [];
+      }
+    };
+    const sessions = this.#sessions.connected;
+    const results = await Promise.all(sessions.map(readFrom));
+    const serversWith = (result: string, index: number): number[] =>
+      sessions.filter((_, i) => results[i][index] === result).map(({ id }) => id);
+    return znodes.map((own, index) => ({
+      own,
+      path: own.path,
+      differing: serversWith("different", index),
+      agreeing: serversWith("same", index),
+    }));
+  }
+
+  /** Returns the differences that no write in flight can explain. */
+  async #confirm(tree: Tree, readings: readonly Reading[]): Promise<ZnodeDifference[]> {
+    const keep = (list: readonly Reading[]): Reading[] =>
+      list.filter(
+        ({ own, differing }) => differing.length > 0 && this.#host.tree() === tree && isUnchanged(tree, own),
+      );
+    let suspects = keep(readings);
+    for (const ms of [writeMs, applyMs]) {
+      if (suspects.length === 0) return [];
+      await this.#pause(ms);
+      suspects = keep(suspects);
+    }
+    if (suspects.length > 0) suspects = keep(await this.#read(suspects.map(({ own }) => own)));
+    // A leader of 3.4 logs each sync, so that comes last.
+    if (suspects.length === 0 || !(await this.#host.sync())) return [];
+    return keep(suspects).map(({ path, differing, agreeing }) => ({ path, differing, agreeing }));
   }
 }
 
-function absence(error: unknown): "missing" | "hidden" {
-  if (error instanceof NoNodeError) return "missing";
-  if (error instanceof NoAuthError) return "hidden";
-  throw error;
+function copyZnodes(tree: Tree, paths: readonly string[], dataBytesMax: number): Znode[] {
+  return paths.flatMap((path) => copyZnode(tree, path, dataBytesMax) ?? []);
 }
 
-function znodeAt(tree: Tree, path: string): Znode | null {
-  const ref = tree.find(path);
-  if (ref === noNode) return null;
-  const writer = new JuteWriter(128);
-  tree.writeStat(ref, writer);
-  return { data: new Uint8Array(tree.data(ref) ?? []), stat: Stat.decode(writer.view()) };
-}
-
-/** Apache's own servers disagree about pzxid after a snapshot (ZOOKEEPER-3125), so it is left out. */
-const comparedFields = [
-  "czxid",
-  "mzxid",
-  "ctime",
-  "mtime",
-  "version",
-  "cversion",
-  "aversion",
-  "numChildren",
-] as const;
-
-function isSame(own: Znode, other: { data: Uint8Array; stat: Record<keyof Stat, bigint | number> }): boolean {
-  const { ephemeralOwner } = other.stat;
-  // Some versions show the marks of containers and TTL nodes, which are negative, as owners.
-  const isSameOwner =
-    own.stat.ephemeralOwner === ephemeralOwner || (own.stat.ephemeralOwner === 0n && ephemeralOwner < 0n);
-  return (
-    isSameOwner &&
-    comparedFields.every((field) => BigInt(own.stat[field]) === BigInt(other.stat[field])) &&
-    Buffer.compare(own.data, other.data) === 0
-  );
+/** Whether a znode was deleted, or is now equal on all servers on which it differed. */
+function isResolved({ path, differing }: ZnodeDifference, readings: readonly Reading[]): boolean {
+  const reading = readings.find((each) => each.path === path);
+  return reading === undefined || differing.every((id) => reading.agreeing.includes(id));
 }

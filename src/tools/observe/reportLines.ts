@@ -1,5 +1,9 @@
 import { visibleText } from "../../core/visibleText.ts";
 import { countText } from "../transfer/progressLine.ts";
+import type { DifferenceDetails, Evidence } from "./evidence.ts";
+
+/** `differ` is missing when the observer cannot vouch for the trees. */
+type Status = Omit<Evidence, "outliers"> & { readonly differ?: 0 };
 
 /** A line of standard output. Zxids are written `0x…`. */
 export type ReportLine =
@@ -13,7 +17,7 @@ export type ReportLine =
       /** The file with the super user's credentials. */
       readonly login?: string;
     }
-  | { readonly zxid: string; readonly compared: number; readonly differ: 0 }
+  | ({ readonly zxid: string } & Status)
   | { readonly event: "leader"; readonly leader: number | null }
   | { readonly event: "members"; readonly voters: readonly number[] }
   | { readonly event: "proof"; readonly proof: "reads" }
@@ -25,13 +29,35 @@ export type ReportLine =
       /** One voter for each tree, and all voters by their tree. */
       readonly servers: readonly number[];
       readonly groups: readonly (readonly number[])[];
+      /** Voters outside the majority. Empty if there is no majority. */
+      readonly outliers: readonly number[];
+      readonly path?: string;
     }
-  | { readonly event: "different"; readonly zxid: string; readonly path?: string }
-  | { readonly end: "stopped"; readonly compared: number; readonly differ: 0 };
+  | ({ readonly event: "different"; readonly zxid: string } & DifferenceDetails)
+  | ({ readonly end: "stopped" } & Status);
 
-/** Returns a line as JSON, or for a terminal as text. */
-export function reportText(line: ReportLine, isTerminal: boolean): string {
-  return `${isTerminal ? sentenceOf(line) : JSON.stringify(line)}\n`;
+/** Returns a line with its timestamp as JSON, or for a terminal as text. */
+export function reportText(line: ReportLine, isTerminal: boolean, timeMs: number): string {
+  const time = new Date(timeMs).toISOString();
+  if (isTerminal) return `${time} ${sentenceOf(line)}\n`;
+  // Existing scripts match this line as a whole. The `disconnected` status line right after it has the time.
+  const isLeaderLost = "event" in line && line.event === "leader" && line.leader === null;
+  return `${JSON.stringify(isLeaderLost ? line : { ...line, time })}\n`;
+}
+
+function formatStatus({ state, compared, aclsCompared, aclsSkipped, differ }: Status): string {
+  const skipped = aclsSkipped === 0 ? "" : ` (${countText(aclsSkipped)} unreadable)`;
+  const counts = `${countText(compared)} compared, ${countText(aclsCompared)} ACLs compared${skipped}`;
+  return `${counts}${differ === undefined ? "" : ", 0 differ"}${state === "ok" ? "" : `; ${state}`}`;
+}
+
+/** Returns the known details of a difference, each after a semicolon. */
+export function formatDetails({ path, servers = [], outliers = [] }: DifferenceDetails): string {
+  return [
+    path === undefined ? "" : `; znode ${visibleText(path)}`,
+    servers.length === 0 ? "" : `; the observer disagrees with server ${servers.join(", ")}`,
+    outliers.length === 0 ? "" : `; the outlier is server ${outliers.join(", ")}`,
+  ].join("");
 }
 
 function sentenceOf(line: ReportLine): string {
@@ -41,8 +67,8 @@ function sentenceOf(line: ReportLine): string {
       `proof: by ${line.proof}\nconsole: ${line.console}\nclients may read at: ${line.connectString}` +
       (line.login === undefined ? "" : `\nsuper user credentials: in ${line.login}`)
     );
-  if ("end" in line) return `stopped: ${countText(line.compared)} compared, ${line.differ} differ`;
-  if ("compared" in line) return `${line.zxid}: ${countText(line.compared)} compared, ${line.differ} differ`;
+  if ("end" in line) return `stopped: ${formatStatus(line)}`;
+  if ("compared" in line) return `${line.zxid}: ${formatStatus(line)}`;
   switch (line.event) {
     case "leader":
       return line.leader === null
@@ -57,8 +83,8 @@ function sentenceOf(line: ReportLine): string {
     case "waiting":
       return `the leader offers another whole snapshot, and one an hour is the limit: waiting until ${line.until}`;
     case "voters-differ":
-      return `the voters differ at ${line.zxid}: ${line.groups.map((ids) => ids.join(", ")).join(" against ")}`;
+      return `the voters differ at ${line.zxid}: ${line.groups.map((ids) => ids.join(", ")).join(" against ")}${formatDetails({ ...line, servers: [] })}`;
     case "different":
-      return `the trees differ at ${line.zxid} ${visibleText(line.path ?? "")}`.trimEnd();
+      return `the trees differ at ${line.zxid}${formatDetails(line)}`;
   }
 }

@@ -4,7 +4,7 @@ import { formatHex, parseHex } from "../../../protocol/longs.ts";
 import { errorText, isError } from "../../core/thrown.ts";
 import { visibleText } from "../../core/visibleText.ts";
 import { ZabraError } from "../../core/zabraError.ts";
-import { delay, steadyMs } from "../../node/realTime.ts";
+import { delay, steadyMs, wallMs } from "../../node/realTime.ts";
 import { handleHangup } from "../../shell/cli/signals.ts";
 import { isLoopback, isWildcard } from "../../shell/config/listenAddress.ts";
 import { ExitCode } from "../../shell/exitCodes.ts";
@@ -16,20 +16,24 @@ import { heartbeatMs } from "../transfer/observerDirectory.ts";
 import { withProgress } from "../transfer/progressLine.ts";
 import { stopSignal } from "../transfer/toolWords.ts";
 import { AccessPolicy } from "./accessPolicy.ts";
+import { noEvidence } from "./evidence.ts";
 import { findEnsemble, impossible } from "./findEnsemble.ts";
 import { firstJoin } from "./firstJoin.ts";
 import { guestConfig, readConfigKeys, type GuestConfig } from "./guestConfig.ts";
 import { GuestLog } from "./guestLog.ts";
 import { MemberList } from "./memberList.ts";
+import { checkMemory } from "./memoryCheck.ts";
 import { memberPlaces, Observation, type Ending, type ObservationParts } from "./observation.ts";
 import { ObservedFolder } from "./observedFolder.ts";
 import { observeHelp, readObserveOptions, type ObserveOptions } from "./observeOptions.ts";
-import { reportText, type ReportLine } from "./reportLines.ts";
+import { formatDetails, reportText, type ReportLine } from "./reportLines.ts";
 import { usualAdminServers } from "./voterDigests.ts";
 import { Watchdog, watchdogWord, watchParent } from "./watchdog.ts";
 
 const tickMs = 100;
 const reportMs = 5000;
+/** How long the first line waits for the first comparison of znodes. */
+const firstRoundMsMax = 3000;
 /** Pause between two questions to the voters: for their digests, and for their ports if the leader is new. */
 const votersMs = 5000;
 
@@ -61,7 +65,7 @@ class ObserveRun {
   readonly #over = new AbortController();
   #ending: Ending | null = null;
   /** Lines that wait for the first one. Null once it is written. */
-  #early: ReportLine[] | null = [];
+  #early: (readonly [line: ReportLine, timeMs: number])[] | null = [];
   #watchdog: Watchdog | null = null;
   #log: GuestLog | null = null;
   #running: { readonly server: Server; readonly guest: Observation } | null = null;
@@ -97,12 +101,12 @@ class ObserveRun {
   #tell(line: ReportLine): void {
     if (this.#ending !== null) return;
     if (this.#early === null) this.#write(line);
-    else if ("event" in line && line.event === "waiting") say(reportText(line, true).trimEnd());
-    else this.#early.push(line);
+    else if ("event" in line && line.event === "waiting") say(reportText(line, true, wallMs()).trimEnd());
+    else this.#early.push([line, wallMs()]);
   }
 
-  #write(line: ReportLine): void {
-    process.stdout.write(reportText(line, process.stdout.isTTY));
+  #write(line: ReportLine, timeMs = wallMs()): void {
+    process.stdout.write(reportText(line, process.stdout.isTTY, timeMs));
   }
 
   async #observe(): Promise<void> {
@@ -110,11 +114,13 @@ class ObserveRun {
     const folder = this.#folder;
     const { signal } = this.#over;
     const untilMs = steadyMs() + options.forMs;
+    this.#repeat(tickMs, checkMemory);
     const written = readConfigKeys(options);
     const client = connectOptions(options.form);
     await folder.examine();
     const different = parseHex(folder.notes.different ?? "");
-    if (different !== null) return this.#end({ kind: "different", zxid: different });
+    if (different !== null)
+      return this.#end({ kind: "different", zxid: different, details: folder.notes.details });
     const found = await findEnsemble(options.addresses, options.servers, client);
     const members = new MemberList(found.members, options.servers, options.id);
     const policy = new AccessPolicy(options, client);
@@ -136,23 +142,26 @@ class ObserveRun {
     folder.heartbeat();
     void server.closed.then(() => this.#end({ kind: "failed", error: impossible(log.fatal, "") }));
     this.#repeat(tickMs, () =>
-      steadyMs() < untilMs ? guest.comparison.tick() : this.#end({ kind: "stopped" }),
+      steadyMs() < untilMs ? guest.comparison.tick() : this.#end({ kind: "stopped", isTimeUp: true }),
     );
-    const joining = (): Promise<void> => firstJoin(guest, () => log.warning, signal);
+    const joining = (): Promise<void> => firstJoin(guest, log, signal);
     await withProgress("joining", joining, !process.stderr.isTTY);
+    signal.throwIfAborted();
+    const addresses = options.addresses.map(({ host, port }) => hostAndPort(host, port));
+    await Promise.race([guest.comparison.startWalk(addresses), delay(firstRoundMsMax)]);
     await this.#begin(server, guest, parts, configured);
   }
 
   /** The tree is whole: writes the first line, and goes on reporting. */
   async #begin(server: Server, guest: Observation, parts: ObservationParts, own: GuestConfig): Promise<void> {
     const { options, found, members, folder, policy } = parts;
-    const { context, member, data } = guest.server;
+    const { context, member } = guest.server;
     const adminPort = await server.adminPort();
     if (this.#ending !== null) return;
     if (adminPort === -1) throw impossible("the port of the console cannot be opened", "change --admin-port");
     folder.keep();
     const host = isWildcard(options.host) ? "127.0.0.1" : options.host;
-    let leader: number | null = Number(member.peer.currentVote.leader);
+    const leader = Number(member.peer.currentVote.leader);
     const scheme = (context.config.admin?.tls ?? null) === null ? "http" : "https";
     this.#write({
       connectString: hostAndPort(
@@ -166,21 +175,14 @@ class ObserveRun {
       proof: guest.proof.by,
       ...(own.loginFile === null ? {} : { login: own.loginFile }),
     });
-    for (const line of this.#early?.splice(0) ?? []) this.#write(line);
+    for (const early of this.#early?.splice(0) ?? []) this.#write(...early);
     this.#early = null;
     for (const { level, text } of own.notices) if (level !== "info") say(text);
     this.#enforce(policy, own.loginFile, guest);
     if (process.pid === 1) say("as process 1 it cannot be killed if it stands still; start it with --init");
-    if (guest.changedAt !== null) return this.#end({ kind: "different", zxid: guest.changedAt });
-    this.#repeat(tickMs, () => {
-      const now = context.machines.core === null ? null : Number(member.peer.currentVote.leader);
-      if (now !== leader) this.#tell({ event: "leader", leader: now });
-      leader = now;
-    });
-    // The tree of a snapshot on its way has no zxid of its own yet, so this is the last whole one.
-    this.#repeat(reportMs, () =>
-      this.#tell({ zxid: formatHex(data.lastZxid), compared: guest.proof.compared, differ: 0 }),
-    );
+    if (guest.changedAt !== null)
+      guest.comparison.reportDifference(guest.changedAt, { outliers: [Number(members.sid)] });
+    this.#reportStatus(guest, leader);
     this.#repeat(heartbeatMs, () => {
       if (context.machines.core !== null) folder.heartbeat();
     });
@@ -189,6 +191,29 @@ class ObserveRun {
       if (guest.unknownLeader !== null) await guest.askForMembers();
       const urls = options.adminServers ?? usualAdminServers(members.voters, found.readers);
       if (guest.proof.by === "digests") await guest.comparison.lookAtVoters(urls, members.voters);
+    });
+  }
+
+  /** Reports each new leader, and the status regularly and whenever it changes. */
+  #reportStatus(guest: Observation, firstLeader: number): void {
+    const { context, member, data } = guest.server;
+    let last = { leader: firstLeader as number | null, state: "ok", ms: steadyMs() };
+    this.#repeat(tickMs, () => {
+      const leader = context.machines.core === null ? null : Number(member.peer.currentVote.leader);
+      const { state, compared, aclsCompared, aclsSkipped } = guest.evidence;
+      if (leader === last.leader && state === last.state && steadyMs() - last.ms < reportMs) return;
+      if (leader !== last.leader) this.#tell({ event: "leader", leader });
+      last = { leader, state, ms: steadyMs() };
+      // The tree of a snapshot on its way has no zxid of its own yet, so this is the last whole one.
+      const zxid = formatHex(data.lastZxid);
+      this.#tell({
+        zxid,
+        compared,
+        ...(state === "ok" ? { differ: 0 } : {}),
+        state,
+        aclsCompared,
+        aclsSkipped,
+      });
     });
   }
 
@@ -224,9 +249,14 @@ class ObserveRun {
 
   async #finish(ending: Ending): Promise<number> {
     const { server, guest } = this.#running ?? {};
+    const { state, compared, aclsCompared, aclsSkipped } = guest?.evidence ?? noEvidence;
     const isInStep = (guest?.server.context.machines.core ?? null) !== null;
     // What has no excuse when the observation ends must not pass for "no difference".
-    const late = guest?.changedAt ?? guest?.comparison.digests.differsAt(Infinity) ?? null;
+    const late =
+      guest?.changedAt ??
+      guest?.comparison.differentAt ??
+      guest?.comparison.digests.differsAt(Infinity) ??
+      null;
     const end: Ending =
       ending.kind !== "different" && late !== null ? { kind: "different", zxid: late } : ending;
     await Promise.all([server?.stop(), guest?.comparison.stop()]);
@@ -234,17 +264,26 @@ class ObserveRun {
     if (server !== undefined) this.#folder.removeHeartbeat();
     if (end.kind === "different") {
       const zxid = formatHex(end.zxid);
-      this.#write({ event: "different", zxid, ...(end.path === undefined ? {} : { path: end.path }) });
+      const { details = {} } = end;
+      this.#write({ event: "different", zxid, ...details });
       say(
-        `the trees differ at ${zxid}; keep ${this.#folder.path} for a report, and observe with another folder`,
+        `the trees differ at ${zxid}${formatDetails(details)}; keep ${this.#folder.path} for a report, and observe with another folder`,
       );
-      this.#folder.note({ different: zxid });
+      this.#folder.note({ different: zxid, details });
       return ExitCode.TREES_DIFFER;
     }
     await this.#folder.removeNew();
     if (end.kind === "failed") throw end.error;
     if (isInStep && this.#early === null) guest?.noteStop();
-    this.#write({ end: "stopped", compared: guest?.proof.compared ?? 0, differ: 0 });
+    const hasCompared = compared + aclsCompared > 0;
+    const differ = hasCompared && state !== "voters-differ" ? { differ: 0 as const } : {};
+    this.#write({ end: "stopped", compared, ...differ, state, aclsCompared, aclsSkipped });
+    if (!hasCompared) throw impossible("stopped before anything was compared", "run it for longer");
+    if (state === "voters-differ" || (end.isTimeUp === true && state !== "ok"))
+      throw impossible(
+        `stopped in the state ${state}, so the trees are not proven equal`,
+        "see the earlier lines",
+      );
     return ExitCode.EXECUTION_FINISHED;
   }
 }

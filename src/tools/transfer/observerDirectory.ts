@@ -27,8 +27,8 @@ export function readMyid(directory: string): string | null {
 }
 
 /**
- * Returns the observer's data directory if `path` is one, or its `version-2`. Returns null for any other path,
- * including a directory that a member has taken over.
+ * Returns the observer's data directory if `path` is one, or its `version-2`. Returns null for any other
+ * path, including a directory that a member has taken over.
  */
 export function findObserverDirectory(path: string): string | null {
   const absolute = resolve(path);

@@ -57,6 +57,7 @@ describe("zabra observe", function () {
     const first = await observer.line();
     expect(first).to.include({ id: 254, leader: (await ensemble.leader()).sid, proof: "digests" });
     expect(statSync(folder).mode & 0o777).to.equal(0o700);
+    await observer.line(({ aclsCompared }) => Number(aclsCompared) > 0);
     const before = await zk.set("/app", "first");
     const client = await RawClient.open(portOf(first["connectString"]));
     await client.connect();
@@ -82,7 +83,8 @@ describe("zabra observe", function () {
     feed.web.terminate();
     client.close();
     expect(await observer.stop()).to.deep.equal({ code: 0, stderr: "" });
-    expect(observer.lines.at(-1)).to.deep.equal({ end: "stopped", compared: 2, differ: 0 });
+    // The third transaction opens the session through which it compares ACLs.
+    expect(observer.lines.at(-1)).to.include({ end: "stopped", compared: 3, differ: 0 });
   });
 
   it("does not take over a session of the ensemble, nor call it expired", async () => {
@@ -104,7 +106,11 @@ describe("zabra observe", function () {
     const third = observe();
     await third.complains;
     expect((await third.stop()).stderr).to.match(/one an hour is the limit: waiting until/);
-    expect(third.lines).to.deep.equal([{ end: "stopped", compared: 0, differ: 0 }]);
+    expect(third.lines).to.have.length(1);
+    expect(third.lines[0])
+      .to.include({ end: "stopped", compared: 0, state: "waiting" })
+      .and.not.have.property("differ");
+    expect((await third.ended).code).to.equal(1);
   });
 
   it("ends with 22 if its tree is not the one that it has left, without a snapshot, and again", async () => {

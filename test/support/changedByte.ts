@@ -7,7 +7,10 @@ import { adler32 } from "../../protocol/checksums.ts";
 /** What follows each checksum of a snapshot: the text "/". */
 const seal = Buffer.from([0, 0, 0, 1, 0x2f]);
 
-/** Changes the last byte of a text in each snapshot, or each log, of a dataDir that has it. Throws if none has. */
+/**
+ * Changes the last byte of a text in each snapshot, or each log, of a dataDir that has it. Throws if none
+ * has.
+ */
 export function changeByte(dataDir: string, kind: "snapshot" | "log", needle: string): void {
   const folder = join(dataDir, "version-2");
   let count = 0;

@@ -1,0 +1,39 @@
+import { expect } from "chai";
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { fileURLToPath } from "node:url";
+import { ObservedEnsemble } from "./observedEnsemble.ts";
+
+const stores = fileURLToPath(new URL("../../fixtures/tls/", import.meta.url));
+
+describe("an observer that cannot join", function () {
+  this.timeout(60_000);
+  let setup: ObservedEnsemble;
+  afterEach(() => setup.end());
+
+  it("names a member name that does not resolve", async () => {
+    setup = await ObservedEnsemble.start();
+    // A label of this length is rejected without a DNS query.
+    const host = `${"x".repeat(70)}.invalid`;
+    const { code, stderr } = await setup.observe("--server", `1=${host}:2888:3888`).ended;
+    expect(stderr).to.include(`cannot resolve the member name ${host}`);
+    expect(code).to.equal(1);
+  });
+
+  it("blames its certificate if TLS 1.3 rejects it, and not a member that is down", async () => {
+    const tls = {
+      sslQuorum: true,
+      "ssl.quorum.enabledProtocols": "TLSv1.3",
+      "ssl.quorum.keyStore.location": `${stores}server.pem`,
+      "ssl.quorum.trustStore.location": `${stores}ca.pem`,
+    };
+    setup = await ObservedEnsemble.start(tls);
+    await (await setup.ensemble.followers())[0].stop();
+    const file = join(setup.scratch, "observe.cfg");
+    const settings = Object.entries({ ...tls, "ssl.quorum.keyStore.location": `${stores}stranger.pem` });
+    writeFileSync(file, settings.map(([key, value]) => `${key}=${value}\n`).join(""));
+    const { code, stderr } = await setup.observe("--config", file).ended;
+    expect(stderr).to.match(/rejects this observer's certificate.*ssl\.quorum\.keyStore/);
+    expect(code).to.equal(1);
+  });
+});
