@@ -8,12 +8,11 @@ export function isKerberosName(name: string): boolean {
 }
 
 /**
- * Returns the id of a user who has proved `name` and asked for `requested`, or null where Apache's handler
- * throws. `requested` is the authzid, or the name itself if none was sent. A name without a realm is its own
- * id, whatever was requested. Apache cuts off a realm by Kerberos's rules. Without Kerberos, the only rule
- * needs the default realm, which is then empty. If no rule applies, Apache accepts the requested id.
+ * Returns the ID of an authenticated user, or null for a name on which ZooKeeper's handler throws.
+ *
+ * DIFFERS: the authorization ID that the client requests is ignored. ZooKeeper 3.9 grants any requested ID to
+ * a user whose name has a realm, and 3.10 rejects a request for another ID.
  */
-export function authorizedName(name: string, requested: string): string | null {
-  if (!isKerberosName(name)) return null;
-  return name.includes("@") && !name.endsWith("@") ? requested : name;
+export function authorizedName(name: string): string | null {
+  return isKerberosName(name) ? name : null;
 }

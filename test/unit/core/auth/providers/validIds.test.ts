@@ -78,17 +78,15 @@ table(
 );
 
 describe("authorizedName", () => {
-  const cases: [string, string, string | null][] = [
-    ["bob", "bob", "bob"],
-    ["bob", "alice", "bob"],
-    ["bob@R", "bob@R", "bob@R"],
-    ["bob@R", "alice", "alice"],
-    ["bob@", "alice", "bob@"],
-    ["a@b@c", "alice", null],
+  const cases: [string, string | null][] = [
+    ["bob", "bob"],
+    ["bob@R", "bob@R"],
+    ["bob@", "bob@"],
+    ["a@b@c", null],
   ];
-  for (const [name, requested, expected] of cases) {
-    it(`${name} asking for ${requested} is ${expected}`, () => {
-      expect(authorizedName(name, requested)).to.equal(expected);
+  for (const [name, expected] of cases) {
+    it(`maps ${name} to ${expected}`, () => {
+      expect(authorizedName(name)).to.equal(expected);
     });
   }
 });

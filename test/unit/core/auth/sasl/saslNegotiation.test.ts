@@ -14,6 +14,7 @@ const passwords = new Map([
   ["b\u00e4r", "p\u00e4ss"],
   ["\u4e2d", "\u6587"],
   ["a@b@c", "x"],
+  ["eve@REALM", "x"],
   ["", "x"],
 ]);
 const empty = new Uint8Array(0);
@@ -37,7 +38,11 @@ function start(sasl: SaslNegotiation): DigestMd5Server {
 }
 
 /** A right response, except for what `change` does to its text. */
-function response(user: string, change: (text: string) => string = (text) => text): Uint8Array {
+function response(
+  user: string,
+  change: (text: string) => string = (text) => text,
+  authzid?: string,
+): Uint8Array {
   const input = {
     user,
     realm: "zk-sasl-md5",
@@ -45,7 +50,7 @@ function response(user: string, change: (text: string) => string = (text) => tex
     nonce: Buffer.from("N"),
     cnonce: Buffer.from("C"),
     digestUri: "zookeeper/zk-sasl-md5",
-    authzid: null,
+    authzid: authzid === undefined ? null : Buffer.from(authzid),
   };
   const hash = digestMd5Response(nodeHashFunctions, "AUTHENTICATE", input);
   const text =
@@ -102,6 +107,14 @@ describe("SaslNegotiation", () => {
     expect(run({ required: true })).to.deep.equal({ ...failed, err: -124 });
     expect(run({ allowFailedClients: true })).to.deep.equal(ignored);
     expect(run({ allowFailedClients: true, required: true })).to.deep.equal({ ...failed, err: -124 });
+  });
+
+  it("does not let a user with a realm act as another user", () => {
+    const sasl = negotiation();
+    const token = response("eve@REALM", (text) => `${text},authzid="super"`, "super");
+    const decision = sasl.decide(start(sasl), token);
+    expect(outcome(decision)).to.deep.equal(accepted);
+    expect(decision.add).to.deep.equal([{ scheme: "sasl", id: "eve@REALM" }]);
   });
 
   it("accepts one response in an exchange", () => {
