@@ -28,6 +28,9 @@ export interface ServerOptions {
   readonly globalOutstandingLimit: number;
   readonly largeRequestThresholdBytes: number;
   readonly largeRequestMaxBytes: number;
+  /** Limits of one multiRead request. Missing, 0 or less means no limit. */
+  readonly multiReadMaxOps?: number;
+  readonly multiReadMaxResponseBytes?: number;
   readonly requestThrottle: RequestThrottleSettings;
   readonly connectionThrottle: ConnectionThrottleSettings;
   /** Null if all connects cost the same. */

@@ -15,6 +15,9 @@ export interface LimitsConfig {
   readonly largeRequestMaxBytes: number;
   /** Requests above this length count as large. With -1, none does. */
   readonly largeRequestThresholdBytes: number;
+  /** Limits of one multiRead request. 0 or less means no limit. */
+  readonly multiReadMaxOps: number;
+  readonly multiReadMaxResponseBytes: number;
 }
 
 export function buildLimits(settings: Settings): LimitsConfig {
@@ -29,6 +32,8 @@ export function buildLimits(settings: Settings): LimitsConfig {
     juteMaxBufferExtraBytes:
       extra < 1024 ? settings.replace("jute.maxbuffer.extrasize", 1024, "must be at least 1024") : extra,
     ...largeRequests(settings),
+    multiReadMaxOps: settings.int("multiRead.maxOps"),
+    multiReadMaxResponseBytes: settings.long("multiRead.maxResponseBytes"),
   };
 }
 

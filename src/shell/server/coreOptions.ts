@@ -46,6 +46,8 @@ export function coreOptions(
     ),
     largeRequestThresholdBytes: limits.largeRequestThresholdBytes,
     largeRequestMaxBytes: limits.largeRequestMaxBytes,
+    multiReadMaxOps: limits.multiReadMaxOps,
+    multiReadMaxResponseBytes: limits.multiReadMaxResponseBytes,
     requestThrottle: {
       maxRequests: requests.maxRequests,
       stallTimeMs: requests.stallTimeMs,

@@ -37,6 +37,8 @@ export class ReadReplies {
   readonly #multiReadBytesMax: number;
   readonly #long: LongReads;
   readonly #readBytes: NamespaceCounter;
+  /** Size of the last list of children as ZooKeeper estimates it: 4 plus the characters of each name. */
+  #listSize = 0;
 
   constructor(server: ServedClients, long: LongReads) {
     this.#server = server;
@@ -162,6 +164,7 @@ export class ReadReplies {
     if (watch && !this.#watches(this.#tables.child, path, connection)) return ErrorCode.QUOTAEXCEEDED;
     const start = out.length;
     const bytes = this.#tree.writeChildren(ref, out);
+    this.#listSize = bytes + 4 * this.#tree.childCount(ref);
     this.#countList(out.length - start, connection, OpCode.getChildren, path);
     if (withStat) this.#tree.writeStat(ref, out);
     this.#countRead(path, bytes);
@@ -214,11 +217,15 @@ export class ReadReplies {
    * the others. Watch flags are ignored.
    *
    * A write among them or a null path gives MARSHALLINGERROR. This is the only error with a body: the results
-   * so far stay in `out` (spec/client.md#multi-read).
+   * so far stay in `out` (spec/client.md#multi-read). Exceeding `multiRead.maxOps` or
+   * `multiRead.maxResponseBytes` gives BADARGUMENTS.
    */
   #multiRead(connection: ClientConnection, reader: JuteReader, out: JuteWriter): ErrorCode {
     const ops = readMultiOps(reader);
     if (ops === null) return ErrorCode.MARSHALLINGERROR;
+    const { multiReadMaxOps = 0, multiReadMaxResponseBytes = 0 } = this.#server.options;
+    if (multiReadMaxOps > 0 && ops.length > multiReadMaxOps) return ErrorCode.BADARGUMENTS;
+    let responseBytes = 0;
     const endMax = out.length + this.#multiReadBytesMax;
     for (const op of ops) {
       // DIFFERS: Apache builds a reply of any length, which may exhaust its heap.
@@ -237,6 +244,12 @@ export class ReadReplies {
         out.truncate(mark);
         writeMultiHeader(out, OpCode.error, false, err);
         out.writeInt(err);
+      } else if (multiReadMaxResponseBytes > 0) {
+        responseBytes +=
+          op.type === OpCode.getData
+            ? this.#tree.dataLength(this.#tree.find(op.record.path))
+            : this.#listSize;
+        if (responseBytes > multiReadMaxResponseBytes) return ErrorCode.BADARGUMENTS;
       }
     }
     writeMultiHeader(out, -1, true, -1);

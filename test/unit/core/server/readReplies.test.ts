@@ -182,6 +182,23 @@ describe("reads", () => {
     );
   });
 
+  it("multiRead is rejected above multiRead.maxOps or multiRead.maxResponseBytes", () => {
+    const client = new CoreHarness({ multiReadMaxOps: 3, multiReadMaxResponseBytes: 15 }).session();
+    client.ok(OpCode.create, { path: "/a", data: new Uint8Array(8), acl: openAcl, flags: 0 });
+    client.create("/a/kid");
+    const data = { type: OpCode.getData, record: { path: "/a", watch: false } } as const;
+    const children = { type: OpCode.getChildren, record: data.record } as const;
+    const missing = { type: OpCode.getData, record: { path: "/missing", watch: false } } as const;
+    const errors = [
+      [data, children, missing],
+      [missing, missing, missing, missing],
+      [data, data],
+      [children, children, children],
+    ].map((ops) => client.call(OpCode.multiRead, ops).err);
+    const { OK, BADARGUMENTS } = ErrorCode;
+    expect(errors).to.deep.equal([OK, BADARGUMENTS, BADARGUMENTS, BADARGUMENTS]);
+  });
+
   it("multiRead continues after an error, and ends at a write with the results so far", () => {
     const { client } = fixture();
     const get = (path: string | null) => ({ type: OpCode.getData, record: { path, watch: true } }) as const;
