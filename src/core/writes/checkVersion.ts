@@ -22,7 +22,15 @@ export function prepareCheck(
   if (!context.access.allows(node.acl, Perms.READ, request.authIds)) return ErrorCode.NOAUTH;
   const current = node.int(StatOffset.version);
   if (!versionFits(check.version, current)) return ErrorCode.BADVERSION;
-  return { type: OpCode.check, record: { path: check.path, version: (current + 1) | 0 } };
+  return { type: OpCode.check, record: { path: check.path, version: nextVersion(current) } };
+}
+
+/**
+ * Increments a version, which wraps around at 32 bits. As in ZooKeeper 3.10, it skips -1: a client could not
+ * make a write conditional on that version.
+ */
+export function nextVersion(current: number): number {
+  return current === -2 ? 0 : (current + 1) | 0;
 }
 
 /**

@@ -5,7 +5,7 @@ import type { SetACLRequest } from "../../../protocol/records/client.ts";
 import { validatePath } from "../paths/paths.ts";
 import type { PrepContext, PrepResult, Submission } from "./prepContext.ts";
 import { StatOffset } from "../znode/statLayout.ts";
-import { versionFits } from "./checkVersion.ts";
+import { nextVersion, versionFits } from "./checkVersion.ts";
 
 /** Prepares a setACL. The list is checked before the node is looked up (spec/client.md#set-acl). */
 export function prepareSetAcl(context: PrepContext, request: Submission, change: SetACLRequest): PrepResult {
@@ -19,10 +19,10 @@ export function prepareSetAcl(context: PrepContext, request: Submission, change:
   const current = node.int(StatOffset.aversion);
   if (!versionFits(change.version, current)) return ErrorCode.BADVERSION;
 
-  const version = (current + 1) | 0;
+  const version = nextVersion(current);
   context.changes.begin(node);
-  // DIFFERS: the new ACL counts for the next request. Apache may still check it against the old ACL until
-  // this one is applied.
+  // DIFFERS: the new ACL counts for the next request. ZooKeeper 3.9 may still check it against the old ACL
+  // until this one is applied.
   node.acl = acl;
   node.setInt(StatOffset.aversion, version);
   context.changes.update(node);

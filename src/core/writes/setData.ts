@@ -6,7 +6,7 @@ import { validatePath } from "../paths/paths.ts";
 import type { PrepContext, PrepResult, Submission } from "./prepContext.ts";
 import { StatOffset } from "../znode/statLayout.ts";
 import { checkQuota } from "./checkQuota.ts";
-import { versionFits } from "./checkVersion.ts";
+import { nextVersion, versionFits } from "./checkVersion.ts";
 
 /** Prepares a setData. The quota is checked before the version (spec/client.md#set-data). */
 export function prepareSetData(
@@ -26,7 +26,7 @@ export function prepareSetData(
   const current = node.int(StatOffset.version);
   if (!versionFits(change.version, current)) return ErrorCode.BADVERSION;
 
-  const version = (current + 1) | 0;
+  const version = nextVersion(current);
   context.changes.begin(node);
   context.changes.setData(node, change.data);
   node.setInt(StatOffset.version, version);
