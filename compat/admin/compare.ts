@@ -51,7 +51,7 @@ const textOf = ({ status, headers, body }: HttpAnswer, isSorted: boolean): strin
 function namesIn(shape: unknown): string[] {
   const names = Array.isArray(shape) ? shape.flatMap(namesIn) : [String(shape)];
   return Array.from(new Set(names))
-    .filter((name) => !/namespace|op_count/.test(name))
+    .filter((name) => !/namespace|op_count|ttl_node/.test(name))
     .sort();
 }
 

@@ -177,7 +177,7 @@ for (const [name, kind] of apache.kinds)
       `${name}: Apache ${kind}, Zabra ${zabra.kinds.get(name) ?? "none"}`,
     );
 for (const name of zabra.kinds.keys())
-  check(apache.kinds.has(name) || /^(zabra_|op_count)/.test(name), `${name}: only Zabra has it`);
+  check(apache.kinds.has(name) || /^(zabra_|op_count|ttl_node)/.test(name), `${name}: only Zabra has it`);
 for (const name of equalValues) {
   const [theirs, ours] = [apache.values.get(name), zabra.values.get(name)];
   check(theirs !== undefined && theirs === ours, `${name}: Apache ${theirs}, Zabra ${ours}`);

@@ -2,10 +2,10 @@
  * Texts of two servers, or of two moments, are compared after what may differ has been replaced: `<N>` a whole number,
  * `<D>` one with a fraction, `<H>` a hexadecimal one, `<ADDRESS>`, `<DATE>`, `<VALUE>` of what describes the machine.
  * `<VERSION>` is a release of 3.9 in Apache's format. Names in angle brackets of the golden files are replaced likewise.
- * Counters that only Apache's next minor version has are left out.
+ * Counters that only ZooKeeper 3.10 has are left out.
  */
 export function maskText(text: string): string {
-  const lines = text.split("\n").filter((line) => !line.startsWith("zk_op_count_"));
+  const lines = text.split("\n").filter((line) => !/^zk_(op_count|ttl_node)_/.test(line));
   return lines.map(maskLine).join("\n");
 }
 

@@ -120,6 +120,8 @@ export function createCounters() {
     responsePacketGetChildrenCacheHits: counter("response_packet_get_children_cache_hits"),
     syncProcessorRequestQueued: counter("sync_processor_request_queued"),
     opCountTotal: counter("op_count_total"),
+    ttlNodeCreatedCount: counter("ttl_node_created_count"),
+    ttlNodeDeletedCount: counter("ttl_node_deleted_count"),
     tlsHandshakeExceeded: counter("tls_handshake_exceeded"),
     revalidateCount: counter("revalidate_count"),
   };

@@ -112,7 +112,7 @@ export class DataTree extends TreeReads {
     writeNewStat(this.nodes.statBlock(slot), this.nodes.statAt(slot), zxid, time, ephemeralOwner);
     this.digests.contentChanged(slot, path, data, known);
     this.#dataSize += path.length + (data?.length ?? 0);
-    if (ephemeralOwner !== 0n) this.owned.add(path, this.ownerKind(slot), ephemeralOwner);
+    if (ephemeralOwner !== 0n) this.#addOwned(path, slot, ephemeralOwner);
     this.quotas.created(path, slash, data?.length ?? 0);
     this.listener?.created(path, data?.length ?? 0, this.acls.get(aclId), this.acl(parent), zxid);
     return ErrorCode.OK;
@@ -170,10 +170,17 @@ export class DataTree extends TreeReads {
     }
   }
 
+  #addOwned(path: string, slot: NodeRef, owner: bigint): void {
+    const kind = this.ownerKind(slot);
+    this.owned.add(path, kind, owner);
+    if (kind === "ttl") this.listener?.ttlNodeChanged?.(true);
+  }
+
   #drop(path: string, slot: NodeRef): void {
     const size = this.nodes.data.lengthOf(slot);
     const kind = this.ownerKind(slot);
     if (kind !== "void") this.owned.delete(path, kind, this.long(slot, StatOffset.ephemeralOwner));
+    if (kind === "ttl") this.listener?.ttlNodeChanged?.(false);
     this.digests.deleted(slot);
     this.acls.release(this.nodes.aclId.get(slot));
     this.#dataSize -= path.length + size;

@@ -16,6 +16,8 @@ export interface TreeListener {
   created(path: string, bytes: number, acl: readonly ACL[], parentAcl: readonly ACL[], zxid: bigint): void;
   deleted(path: string, acl: readonly ACL[], parentAcl: readonly ACL[], zxid: bigint): void;
   dataChanged(path: string, bytes: number, acl: readonly ACL[], zxid: bigint): void;
+  /** Called in addition for a TTL node that is created or deleted. */
+  ttlNodeChanged?(isCreated: boolean): void;
 }
 
 /** The result of a change: 0 or an error code of protocol/errors.ts. */

@@ -65,6 +65,11 @@ export class WatchEvents implements TreeListener, WatchSink<ClientConnection, re
     this.#triggers.dataChanged(path, acl);
   }
 
+  ttlNodeChanged(isCreated: boolean): void {
+    const { counters } = this.#metrics;
+    (isCreated ? counters.ttlNodeCreatedCount : counters.ttlNodeDeletedCount).add(1);
+  }
+
   #start(path: string, bytes: number, zxid: bigint): void {
     this.#zxid = zxid;
     this.#frameType = 0;

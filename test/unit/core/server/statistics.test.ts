@@ -89,6 +89,19 @@ describe("statistics", () => {
     expect([client.connection.stats.lastOp, updates.count]).to.deep.equal(["NA", 4]);
   });
 
+  it("count TTL nodes that are created and deleted, also in a multi", () => {
+    const harness = new CoreHarness({ prep: { extendedTypesEnabled: true } });
+    const client = harness.session();
+    const record = { path: "/a", data: null, acl: openAcl, flags: 5, ttl: 60_000n };
+    client.ok(OpCode.createTTL, record);
+    client.ok(OpCode.multi, [{ type: OpCode.createTTL, record: { ...record, path: "/b" } }]);
+    client.call(OpCode.createTTL, record);
+    client.ok(OpCode.createContainer, { path: "/c", data: null, acl: openAcl, flags: 4 });
+    for (const path of ["/a", "/c"]) client.ok(OpCode.delete, { path, version: -1 });
+    const { ttlNodeCreatedCount, ttlNodeDeletedCount } = harness.server.metrics.counters;
+    expect([ttlNodeCreatedCount.value, ttlNodeDeletedCount.value]).to.deep.equal([2, 1]);
+  });
+
   it("count each kind of request that was carried out, and all of them", () => {
     const harness = new CoreHarness();
     const client = harness.session();

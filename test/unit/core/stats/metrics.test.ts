@@ -155,7 +155,7 @@ describe("ServerMetrics", () => {
       ["insecure_admin_count", "op_count_get_all_children_number", "connection_rejected"],
       ["requests_not_forwarded_to_commit_processor", "op_count_get_data", "response_packet_cache_misses"],
       ["commit_count", "op_count_check", "op_count_create", "outstanding_changes_queued"],
-      ["outstanding_changes_removed", "op_count_set_data", "restore_error_count"],
+      ["outstanding_changes_removed", "ttl_node_deleted_count", "op_count_set_data", "restore_error_count"],
       ["sync_processor_request_queued", "op_count_total", "op_count_get_ephemerals"],
     ]) {
       const at = names.indexOf(neighbours[0]);
