@@ -87,7 +87,7 @@ export class CliShell {
 
   async #process([name, ...args]: readonly string[], signal: AbortSignal): Promise<void> {
     if (this.output.isPerson && name === "help") return this.output.line(shellHelp());
-    if (this.output.isPerson && name === "exit") return this.#control("quit", [], signal);
+    if (name === "exit") return this.#control("quit", [], signal);
     const command = zkCliCommands.get(name) ?? ownCommands.get(name);
     if (command === undefined && !Object.hasOwn(loopUsages, name)) {
       if (!this.output.isPerson) this.output.warn(zkCliHelp());

@@ -20,6 +20,11 @@ describe("one-line commands of zabra shell", () => {
   const runs: unknown = JSON.parse(readFileSync(golden, "utf8"));
   if (!isRuns(runs)) throw new Error(`${golden.pathname} has no answers`);
 
+  it("accept exit, as zkCli 3.10 does", async () => {
+    const { code, err } = await runShellHere(["-waitforconnection", "-server", server.connectString, "exit"]);
+    expect({ code, err }).to.deep.equal({ code: 0, err: "" });
+  });
+
   it("answer as zkCli does, with its exit codes", async () => {
     for (const run of runs) {
       const before = ["-waitforconnection", "-server", server.connectString];
