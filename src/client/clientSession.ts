@@ -60,6 +60,8 @@ export type Ask = <Type extends AskedType>(
 
 export interface SessionOptions {
   readonly servers: readonly ServerAddress[];
+  /** Looks up the current servers. It is called in the background whenever a connection ends or fails. */
+  readonly findServers?: (() => Promise<readonly ServerAddress[]>) | undefined;
   readonly sessionTimeoutMs: number;
   /** Whether a server will do that is cut off from the others. */
   readonly readOnly: boolean;
@@ -83,6 +85,7 @@ export class ClientSession {
   readonly world: ClientWorld;
   readonly #options: SessionOptions;
   readonly #servers: ServerList;
+  #isRefreshing = false;
   readonly #entrance: Entrance;
   readonly #listeners = new Set<(state: SessionState) => void>();
   #waiting = new Fifo<AnyCall>();
@@ -224,7 +227,18 @@ export class ClientSession {
       if (this.#closing !== null && this.#closingTries-- === 0)
         return this.#finish("closed", new ConnectionLossError("", "the session was closed without a server"));
       await this.#connectOnce();
+      void this.#refreshServers();
     }
+  }
+
+  async #refreshServers(): Promise<void> {
+    const { findServers } = this.#options;
+    if (findServers === undefined || this.#isRefreshing || this.#end !== null) return;
+    this.#isRefreshing = true;
+    // If the lookup fails, the known servers stay in use.
+    const servers = await findServers().catch(() => null);
+    if (servers !== null) this.#servers.update(servers);
+    this.#isRefreshing = false;
   }
 
   /** Waits between two rounds. A session that is being closed does not wait. */

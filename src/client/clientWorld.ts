@@ -37,6 +37,8 @@ export interface ClientWorld {
   /** Returns `count` bytes that nobody can guess. */
   randomBytes(count: number): Uint8Array;
   readonly digests: HashFunctions;
+  /** Returns the servers in the DNS SRV records of a name, at least one. A web page cannot look them up. */
+  readonly resolveSrv?: (name: string, timeoutMs: number) => Promise<ServerAddress[]>;
   /**
    * Logs in by Kerberos, which a web page cannot. Rejects with an `AuthFailedError`, or with another error if
    * a later try may succeed.

@@ -2,10 +2,11 @@ import { afterReading } from "./afterReading.ts";
 import { checkLogin, logIn, loginKinds, type LoginForm } from "./connectionLogin.ts";
 import { ClientSession, welcomeMsMin, type SessionOptions } from "./clientSession.ts";
 import { ClientWatches } from "./clientWatches.ts";
-import type { ClientWorld } from "./clientWorld.ts";
+import type { ClientWorld, ServerAddress } from "./clientWorld.ts";
 import { shownPath } from "./chroot.ts";
-import { parseConnectString } from "./connectString.ts";
+import { parseConnectStringOrSrv } from "./connectString.ts";
 import { onAbort } from "./onAbort.ts";
+import { errorText } from "../core/thrown.ts";
 import { flag, signal, type OptionKinds } from "../core/optionKinds.ts";
 import { ZooKeeper } from "./zooKeeper.ts";
 import { ConnectionLossError } from "./zooKeeperErrors.ts";
@@ -53,10 +54,14 @@ export async function connectWith(
   checkLogin(form);
   if ((form.kerberos ?? false) !== false && world.logInByKerberos === undefined)
     throw new TypeError("a web page cannot log in by Kerberos; write sasl or auth");
-  const { servers, chroot } = parseConnectString(connectString);
+  const { servers: listed, srvName, chroot } = parseConnectStringOrSrv(connectString);
+  form.signal?.throwIfAborted();
+  const findServers =
+    srvName === undefined ? undefined : () => lookUpServers(world, srvName, sessionTimeoutMs);
+  const servers = findServers === undefined ? listed : await findServers();
   form.signal?.throwIfAborted();
   const identities = [...(form.auth ?? [])];
-  const options: SessionOptions = { servers, sessionTimeoutMs, readOnly, oneRound };
+  const options: SessionOptions = { servers, findServers, sessionTimeoutMs, readOnly, oneRound };
   const watches: ClientWatches = new ClientWatches(
     (type, path, record) => session.ask(type, path, record),
     (path) => shownPath(path, chroot),
@@ -79,6 +84,16 @@ export async function connectWith(
   void session.ended.then(({ reason, error }) => watches.end(reason === "closed" ? null : error));
   await opened(world, session, connectString, sessionTimeoutMs, form.signal);
   return new ZooKeeper({ session, watches, chroot, identities });
+}
+
+async function lookUpServers(world: ClientWorld, name: string, timeoutMs: number): Promise<ServerAddress[]> {
+  if (world.resolveSrv === undefined)
+    throw new TypeError("a web page cannot look up dns-srv://; list the servers as ws://host:port/zk");
+  try {
+    return await world.resolveSrv(name, timeoutMs);
+  } catch (error) {
+    throw noServer(`dns-srv://${name}`, `the DNS SRV lookup failed (${errorText(error)})`);
+  }
 }
 
 function noServer(connectString: string, why: string): ConnectionLossError {

@@ -6,7 +6,7 @@ const pauseMsMax = 1000;
 
 /** The servers in random order, so that many clients spread over them. After the last one comes the first. */
 export class ServerList {
-  readonly #servers: ServerAddress[];
+  #servers: ServerAddress[] = [];
   readonly #random: () => number;
   #next = 0;
   /** Servers tried since the last connection that was good. */
@@ -15,9 +15,16 @@ export class ServerList {
   /** @param random Returns a number from 0 up to, but not including, 1. */
   constructor(servers: readonly ServerAddress[], random: () => number) {
     this.#random = random;
+    this.update(servers);
+  }
+
+  /** Replaces the servers. The same set keeps its order, so that each server is tried in turn. */
+  update(servers: readonly ServerAddress[]): void {
+    if (keyOf(servers) === keyOf(this.#servers)) return;
     this.#servers = [...servers];
+    this.#next = 0;
     for (let i = this.#servers.length - 1; i > 0; i--) {
-      const other = Math.floor(random() * (i + 1));
+      const other = Math.floor(this.#random() * (i + 1));
       [this.#servers[i], this.#servers[other]] = [this.#servers[other], this.#servers[i]];
     }
   }
@@ -59,4 +66,11 @@ export class ServerList {
   wasGood(): void {
     this.#tried = 0;
   }
+}
+
+function keyOf(servers: readonly ServerAddress[]): string {
+  return servers
+    .map(({ host, port }) => `${host}:${port}`)
+    .sort()
+    .join();
 }

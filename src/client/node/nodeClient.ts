@@ -20,7 +20,7 @@ export interface ConnectOptions extends SessionForm {
 const connectKinds: OptionKinds<ConnectOptions> = { ...sessionKinds, tls: anything };
 
 /**
- * Opens a session with an ensemble: `host:port,host:port/chroot`, or over WebSocket
+ * Opens a session with an ensemble: `host:port,host:port/chroot`, `dns-srv://name/chroot`, or over WebSocket
  * `ws://host:port/zk,ws://host:port/zk/chroot`. Resolves when a server has let it in. Rejects with a
  * TypeError for an option that cannot be, and with a `ConnectionLossError` if no server answers within the
  * session timeout.

@@ -13,6 +13,7 @@ export const nodeWorld: Omit<ClientWorld, "open"> = {
   nowMs: steadyMs,
   randomBytes,
   digests: nodeHashFunctions,
+  resolveSrv: async (name, timeoutMs) => (await import("./resolveSrv.ts")).resolveSrv(name, timeoutMs),
   logInByKerberos: async (form, exchange) => (await import("./gssapiLogin.ts")).gssapiLogin(form, exchange),
 };
 

@@ -1,7 +1,7 @@
 import { OpCode } from "../../../protocol/opcodes.ts";
 import type { GetDataResponse, Stat } from "../../../protocol/records/client.ts";
 import type { AnyCall, AskedType, RecordOf, ReplyOf } from "../../client/call.ts";
-import { parseConnectString } from "../../client/connectString.ts";
+import { parseConnectStringOrSrv } from "../../client/connectString.ts";
 import { unless } from "../../client/unless.ts";
 import { sessionOf, type ZooKeeper } from "../../client/zooKeeper.ts";
 import { NoNodeError } from "../../client/zooKeeperErrors.ts";
@@ -18,7 +18,7 @@ export class WireClient {
 
   constructor(zk: ZooKeeper, connectString: string) {
     this.zk = zk;
-    this.#chroot = parseConnectString(connectString).chroot;
+    this.#chroot = parseConnectStringOrSrv(connectString).chroot;
   }
 
   /** Sends a request. `path` is for errors, as the user wrote it. Rejects with a `ZooKeeperError`. */

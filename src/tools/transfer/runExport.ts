@@ -3,7 +3,7 @@ import { createWriteStream } from "node:fs";
 import { realpath, rename, rm, stat } from "node:fs/promises";
 import { Readable } from "node:stream";
 import { pipeline } from "node:stream/promises";
-import { parseConnectString } from "../../client/connectString.ts";
+import { parseConnectStringOrSrv } from "../../client/connectString.ts";
 import { exportLines } from "../../core/changes/exportLines.ts";
 import { withQuotas } from "../../core/changes/ownPaths.ts";
 import { znodesOf } from "../../core/changes/znodeWalk.ts";
@@ -88,7 +88,7 @@ function plainOnes(
   path: string,
   output: string | undefined,
 ): string {
-  const { host } = parseConnectString(server).servers[0];
+  const host = parseConnectStringOrSrv(server).servers.at(0)?.host ?? "<server>";
   const words = [`http://${host.includes(":") ? `[${host}]` : host}:8080`];
   if (path !== "/") words.push("--path", shellWord(path));
   if (output !== undefined) words.push("--output", shellWord(output));

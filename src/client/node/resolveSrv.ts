@@ -1,0 +1,20 @@
+import dns from "node:dns/promises";
+import { clearTimeout, setTimeout } from "../../node/realTime.ts";
+import type { ServerAddress } from "../clientWorld.ts";
+
+/** Looks up the DNS SRV records of a name. Like ZooKeeper's Java client, it ignores priority and weight. */
+export async function resolveSrv(name: string, timeoutMs: number): Promise<ServerAddress[]> {
+  // Only a resolver of its own can be canceled without affecting the application's queries.
+  const resolver = new dns.Resolver();
+  resolver.setServers(dns.getServers());
+  const timer = setTimeout(() => resolver.cancel(), timeoutMs);
+  timer.unref();
+  try {
+    const records = await resolver.resolveSrv(name);
+    const usable = records.filter((record) => record.name !== "" && record.port > 0);
+    if (usable.length === 0) throw new Error("no record has a host and a port");
+    return usable.map((record) => ({ host: record.name, port: record.port }));
+  } finally {
+    clearTimeout(timer);
+  }
+}

@@ -1,0 +1,84 @@
+import { createSocket, type Socket } from "node:dgram";
+import dns from "node:dns/promises";
+import { once } from "node:events";
+import { createServer, connect as connectTcp, type AddressInfo } from "node:net";
+import { expect } from "chai";
+import { connect } from "../../src/client/node/nodeClient.ts";
+import { startServer, type StartedServer } from "../../src/index.ts";
+import { runShellHere } from "../support/shellRuns.ts";
+
+/** Answers a DNS query with one SRV record for a port of localhost, or with NXDOMAIN for null. */
+function srvResponse(query: Buffer, port: number | null): Buffer {
+  const question = query.subarray(12, query.indexOf(0, 12) + 5);
+  const counts = port === null ? "81830001000000000000" : "81800001000100000000";
+  const target = Buffer.from("\x09localhost\0");
+  const record = Buffer.from(`c00c00210001000000000011000000000000`, "hex");
+  record.writeUInt16BE(port ?? 0, 16);
+  const answer = port === null ? [] : [record, target];
+  return Buffer.concat([query.subarray(0, 2), Buffer.from(counts, "hex"), question, ...answer]);
+}
+
+describe("a dns-srv:// connect string", () => {
+  const systemServers = dns.getServers();
+  let nameServer: Socket;
+  let srvPort: number | null;
+  let server: StartedServer;
+
+  beforeEach(async () => {
+    server = await startServer();
+    srvPort = server.port;
+    nameServer = createSocket("udp4", (query, { port, address }) =>
+      nameServer.send(srvResponse(query, srvPort), port, address),
+    );
+    await once(nameServer.bind(0, "127.0.0.1"), "listening");
+    dns.setServers([`127.0.0.1:${nameServer.address().port}`]);
+  });
+
+  afterEach(async () => {
+    dns.setServers(systemServers);
+    nameServer.close();
+    await server.stop();
+  });
+
+  it("works in zkCli, with a chroot", async () => {
+    const run = (chroot: string, ...words: string[]) =>
+      runShellHere(["-waitforconnection", "-server", `dns-srv://_zk._tcp.test${chroot}`, ...words]);
+    await run("", "create", "/app", "found");
+    expect((await run("/app", "get", "/")).out).to.match(/^found$/m);
+  });
+
+  it("follows changed records after a connection is lost", async () => {
+    const proxy = createServer((socket) => {
+      const upstream = connectTcp(server.port, "127.0.0.1");
+      for (const [from, to] of [
+        [socket, upstream],
+        [upstream, socket],
+      ])
+        from
+          .on("error", () => undefined)
+          .on("close", () => to.destroy())
+          .pipe(to);
+    });
+    await once(proxy.listen(0, "127.0.0.1"), "listening");
+    srvPort = (proxy.address() as AddressInfo).port;
+    const accepted = new Promise<() => void>((resolve) =>
+      proxy.on("connection", (socket) => resolve(() => socket.destroy())),
+    );
+    const zk = await connect("dns-srv://_zk._tcp.test");
+    try {
+      srvPort = server.port;
+      proxy.close();
+      (await accepted)();
+      expect(await zk.exists("/zookeeper")).not.to.equal(null);
+    } finally {
+      await zk.close();
+    }
+  });
+
+  it("names the lookup that failed", async () => {
+    srvPort = null;
+    const error = await connect("dns-srv://_zk._tcp.test").catch(String);
+    expect(error).to.match(/dns-srv:\/\/_zk._tcp.test .*the DNS SRV lookup failed .*ENOTFOUND/);
+    expect(await connect("dns-srv://a:2181").catch(String)).to.include("is not a DNS name");
+  });
+});
