@@ -101,9 +101,10 @@ export function nameIn(host: string): string {
 
 function configuredNames({ admin, ensemble }: ServerConfig, members: readonly QuorumServer[]): string[] {
   const servers = [...(ensemble?.config.servers.values() ?? []), ...members];
-  const hosts = servers.flatMap(({ addresses, clientAddress }) => [
+  const hosts = servers.flatMap(({ addresses, clientAddress, secureClientAddress }) => [
     ...addresses.map(({ host }) => host),
     clientAddress?.host ?? "",
+    secureClientAddress?.host ?? "",
   ]);
   return [...hosts, admin?.address.host ?? ""].map((host) => host.toLowerCase());
 }
