@@ -4,6 +4,7 @@ import type { ConfigInput } from "../config/startArguments.ts";
 import { concernsServer, splitShellWords } from "../config/jvmOptions.ts";
 import { sharedVariables, type Environment } from "../config/jvmOptionPlaces.ts";
 import type { ServerConfig } from "../config/serverConfig.ts";
+import { applyLogback } from "./applyLogback.ts";
 import type { Command } from "./commandLine.ts";
 
 type ServeCommand = Extract<Command, { kind: "serve" }>;
@@ -32,7 +33,11 @@ export async function loadCommandConfig(
     env,
   };
   const shared = sharedVariables(input.file).filter((name) => env[name]?.includes("-D") === true);
-  return shared.length === 0 ? loadConfig(input) : loadWithoutHarm(input, shared, check);
+  return shared.length === 0 ? loadWithLogback(input) : loadWithoutHarm(input, shared, check);
+}
+
+function loadWithLogback(input: ConfigInput): LoadedConfig {
+  return applyLogback(loadConfig(input), input.env ?? {});
 }
 
 /** Ignores options in shared variables that would make a start fail, and reports them. */
@@ -100,9 +105,9 @@ interface Judgement {
 
 async function judge(input: ConfigInput, check: Check): Promise<Judgement> {
   let loaded: LoadedConfig | null = null;
-  const load = (): LoadedConfig => loaded ?? loadConfig(input);
+  const load = (): LoadedConfig => loaded ?? loadWithLogback(input);
   try {
-    loaded = loadConfig(input);
+    loaded = loadWithLogback(input);
     await check(loaded.config);
     return { problem: null, load };
   } catch (error) {

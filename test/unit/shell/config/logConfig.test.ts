@@ -2,6 +2,7 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { hostname, tmpdir, userInfo } from "node:os";
 import { join } from "node:path";
 import { expect } from "chai";
+import { applyLogback } from "../../../../src/shell/cli/applyLogback.ts";
 import { loadConfig, type LoadedConfig } from "../../../../src/shell/config/loadConfig.ts";
 
 /** The parts of Apache's own file, with its two file appenders in use. */
@@ -49,7 +50,8 @@ describe("a logback.xml beside zoo.cfg", () => {
     const file = join(folder, "zoo.cfg");
     writeFileSync(join(folder, "logback.xml"), xml);
     writeFileSync(file, [`dataDir=${folder}/data`, "clientPort=0", ...lines].join("\n"));
-    return loadConfig({ file, env: { ZOO_LOG_DIR: logs, ...env } });
+    const variables = { ZOO_LOG_DIR: logs, ...env };
+    return applyLogback(loadConfig({ file, env: variables }), variables);
   }
 
   const noticesOf = ({ notices }: LoadedConfig): string[] =>
@@ -164,7 +166,9 @@ describe("a logback.xml beside zoo.cfg", () => {
     const file = join(folder, "zoo.cfg");
     writeFileSync(file, `dataDir=${folder}/data\nclientPort=0\n`);
     writeFileSync(join(folder, "log4j.properties"), "log4j.rootLogger=INFO, ROLLINGFILE\n");
-    expect(noticesOf(loadConfig({ file }))[0]).to.match(/^\/log4j\.properties is not followed; .*log\.file=/);
+    expect(noticesOf(applyLogback(loadConfig({ file }), {}))[0]).to.match(
+      /^\/log4j\.properties is not followed; .*log\.file=/,
+    );
   });
 
   describe("with less common elements", () => {

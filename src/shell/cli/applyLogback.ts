@@ -1,0 +1,132 @@
+import { existsSync } from "node:fs";
+import { hostname } from "node:os";
+import { basename, dirname, join, resolve } from "node:path";
+import { ZabraError } from "../../core/zabraError.ts";
+import { ConfigNotices } from "../config/configNotices.ts";
+import { javaProperties } from "../config/javaProperties.ts";
+import type { Environment } from "../config/jvmOptionPlaces.ts";
+import type { LoadedConfig } from "../config/loadConfig.ts";
+import { readLogback, type Logback, type LogbackTarget, type Lookup } from "../config/logbackFile.ts";
+import { apachePattern, patternLayout } from "../log/logbackPattern.ts";
+import type { RollingFileConfig } from "../log/logFile.ts";
+import { whyUnwritable } from "../log/writableFile.ts";
+import { readTextFile } from "../textFile.ts";
+
+interface Context {
+  /** Path of zoo.cfg. */
+  readonly file: string | null;
+  readonly properties: LoadedConfig["properties"];
+  readonly environment: Environment;
+  readonly notices: ConfigNotices;
+}
+
+/**
+ * Takes the log files that `log.file` and `audit.file` do not name from ZooKeeper's logback.xml. Only the
+ * program does this, so an embedded server does not load the parser. DIFFERS: nothing else in that file has
+ * an effect, such as the format of the lines on standard output.
+ */
+export function applyLogback(loaded: LoadedConfig, environment: Environment): LoadedConfig {
+  const { config, properties } = loaded;
+  const notices = new ConfigNotices();
+  const context = { file: config.source.file, properties, environment, notices };
+  const path = logbackPath(context);
+  const logback = path === null ? null : readFile(context, path);
+  const fileOf = (key: "log.file" | "audit.file", target?: LogbackTarget): RollingFileConfig | null => {
+    if (logback === null || target === undefined) return null;
+    for (const warning of [...logback.warnings, ...target.warnings]) notices.warn(`${path}: ${warning}`);
+    return taken(context, key, target.file, path);
+  };
+  let { log, audit } = config;
+  const file = log.file === null ? fileOf("log.file", logback?.log) : null;
+  if (file !== null) log = { ...log, file, level: logback?.log.level ?? null };
+  const appender = audit.enabled && audit.file === null ? fileOf("audit.file", logback?.audit) : null;
+  if (appender !== null) audit = { ...audit, file: appender.path, appender };
+  const unread =
+    path === null ? beside(context, "log4j.properties") : logback?.log.file === null ? path : undefined;
+  if (unread !== undefined && log.file === null)
+    notices.info(
+      `${unread} is not followed; log.format=apache gives Apache's lines, log.file=<path> a file that rolls`,
+    );
+  const warnings = notices.all().filter(({ level }) => level !== "info");
+  return {
+    ...loaded,
+    config: { ...config, log, audit },
+    notices: [...loaded.notices, ...notices.all()],
+    warnings: [...loaded.warnings, ...warnings.map(String)],
+  };
+}
+
+/** Returns the file that logback would read, which Apache's scripts look for in the folder of zoo.cfg. */
+function logbackPath(context: Context): string | null {
+  const named = context.properties.get("logback.configurationFile")?.value.replace(/^file:(\/\/(?=\/))?/, "");
+  if (named !== undefined && existsSync(named)) return named;
+  // A plain name may mean the file beside zoo.cfg, where Apache's scripts let Java look.
+  const found =
+    beside(context, named !== undefined && named === basename(named) ? named : "logback.xml") ?? null;
+  if (named !== undefined && (found === null || basename(found) !== named))
+    context.notices.warn(
+      `logback.configurationFile=${named}: there is no such file`,
+      `${found === null ? "none" : found} is used`,
+    );
+  return found;
+}
+
+/** Finds a file of Apache's configuration folder. */
+function beside({ environment, file }: Context, name: string): string | undefined {
+  const folders = [file === null ? "" : dirname(file), environment["ZOOCFGDIR"] ?? ""];
+  return folders
+    .flatMap((folder) => (folder === "" ? [] : join(folder, name)))
+    .find((path) => existsSync(path));
+}
+
+function readFile({ properties, environment, notices }: Context, path: string): Logback | null {
+  // Apache's scripts make these properties of the variables.
+  const ofScripts: Readonly<Record<string, string | undefined>> = {
+    "zookeeper.log.dir": environment["ZOO_LOG_DIR"],
+    "zookeeper.log.file": environment["ZOO_LOG_FILE"],
+  };
+  const lookup: Lookup = (name) =>
+    properties.get(name)?.value ?? ofScripts[name] ?? javaProperties.get(name)?.() ?? environment[name];
+  try {
+    return readLogback(readTextFile(path), {
+      lookup,
+      hostName: hostname(),
+      now: new Date(),
+      readFile: (named) => textOf(resolve(dirname(path), named)) ?? textOf(named),
+    });
+  } catch (error) {
+    if (!(error instanceof ZabraError)) throw error;
+    notices.warn(`${path} is ignored: ${error.message}; log.file=<path> gives a log file that rolls`);
+    return null;
+  }
+}
+
+function textOf(path: string): string | null {
+  try {
+    return readTextFile(path);
+  } catch (error) {
+    if (error instanceof ZabraError) return null;
+    throw error;
+  }
+}
+
+/** Tells which file of logback.xml is used, or why not. Such a file never prevents a start, as in Apache. */
+function taken(
+  { notices }: Context,
+  key: "log.file" | "audit.file",
+  found: RollingFileConfig | string | null,
+  source: string | null,
+): RollingFileConfig | null {
+  if (found === null) return null;
+  const reason = typeof found === "string" ? found : whyUnwritable(found.path);
+  const what = key === "log.file" ? "log" : "audit log";
+  if (typeof found === "string" || reason !== null) {
+    const path = typeof found === "string" ? "" : `${found.path} cannot be written: `;
+    notices.warn(`${source}: the ${what} has no file of its own: ${path}${reason}; ${key}=<path> gives one`);
+    return null;
+  }
+  notices.info(`the ${what} goes to ${resolve(found.path)}, as ${source} says; ${key}=<path> overrides it`);
+  if (found.pattern === null || patternLayout(found.pattern) !== null) return found;
+  notices.warn(`${source}: the pattern ${found.pattern} is not known here`, "that of Apache takes its place");
+  return { ...found, pattern: key === "log.file" ? apachePattern : null };
+}
