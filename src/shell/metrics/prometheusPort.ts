@@ -39,7 +39,8 @@ export interface MetricsPort {
  */
 export async function openMetrics(source: OperationsSource): Promise<MetricsPort | null> {
   const { config, log, machines } = source;
-  if (config.metrics === null) return null;
+  // `zabra observe` collects metrics, but serves them on the AdminServer's port.
+  if (config.metrics === null || config.metrics.ports.length === 0) return null;
   const gc = config.metrics.exportJvmInfo ? new GcTimes() : null;
   const routes = new HttpRoutes(log, createHostCheck(source, config.metrics.ports[0].address.host));
   addMetricsRoute(routes, source, gc);

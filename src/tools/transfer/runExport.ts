@@ -155,7 +155,8 @@ async function writeOut(
 
 /**
  * Writes a file under another name first, so that half an export replaces nothing. A link stays one, and a
- * file keeps its mode. A new file is private, because it ignores ACLs. What is no file, as /dev/null, must not be replaced by one.
+ * file keeps its mode. A new file is private, because it ignores ACLs. What is no file, as /dev/null, must
+ * not be replaced by one.
  */
 async function toFile(source: Readable, output: string, signal: AbortSignal): Promise<void> {
   const before = await stat(output).catch(() => null);
