@@ -55,6 +55,8 @@ export class MasterFinder {
    * serve.
    */
   #vainCalls = 0;
+  /** How many of those connections cost the leader a snapshot. */
+  #failedSnapshots = 0;
 
   constructor(parts: MasterFinderParts, random: () => number, misfits: EnsembleMismatch) {
     const { setup, history, config, ports, clock } = parts;
@@ -137,7 +139,17 @@ export class MasterFinder {
     this.#isAhead = false;
     this.#votedFor = { currentEpoch: Number(vote.peerEpoch), lastZxid: vote.zxid };
     const { delayMs } = master;
-    learner.begin(this.#vainCalls < vainCallsMax ? delayMs : Math.max(delayMs, tickTimeMs / 2));
+    learner.begin(Math.max(delayMs, this.#backoffMs()));
+  }
+
+  /**
+   * Returns the delay after failed attempts. It doubles while snapshots keep failing, because each one loads
+   * the leader. A new leader waits initLimit for its quorum, so the delay stays well below that.
+   */
+  #backoffMs(): number {
+    if (this.#vainCalls < vainCallsMax) return 0;
+    const { tickTimeMs, initLimit } = this.#parts.setup;
+    return (tickTimeMs / 2) * Math.min(2 ** Math.max(0, this.#failedSnapshots - vainCallsMax), initLimit);
   }
 
   /**
@@ -168,6 +180,7 @@ export class MasterFinder {
   /** This server serves clients, in any role, so the count of failed attempts starts again. */
   served(): void {
     this.#vainCalls = 0;
+    this.#failedSnapshots = 0;
   }
 
   /** This server follows, and may take observers. */
@@ -182,6 +195,7 @@ export class MasterFinder {
     const { config, ports } = this.#parts;
     const isEstablished = learner.server !== null;
     if (!isEstablished) this.#vainCalls++;
+    if (!isEstablished && learner.hasBegunSnapshot) this.#failedSnapshots++;
     this.#proposedConfigVersion = learner.proposedConfigVersion ?? this.#proposedConfigVersion;
     this.#isAhead = !isEstablished && this.#wasAheadOf(learner.epoch);
     if (learner.isConnected) this.#misfits.leftBy(learner.master.sid, config.committed, learner.isAnswered);

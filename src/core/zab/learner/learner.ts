@@ -138,6 +138,11 @@ export class Learner implements LeaderLink, SyncingLearner, BroadcastEffects {
     return this.#isConnected;
   }
 
+  /** Whether the leader has begun to send a snapshot. */
+  get hasBegunSnapshot(): boolean {
+    return this.#sync.isReceiving || this.#sync.hasSnapshot;
+  }
+
   /** The epoch that the leader has sent; 0 if none yet. */
   get epoch(): number {
     return this.#sync.epoch;
