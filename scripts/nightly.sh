@@ -110,6 +110,8 @@ wanted ensemble && part npm run --silent compat:stalls
 wanted ensemble && part npm run --silent compat:migrate
 wanted ensemble && part npm run --silent compat:migrate -- --voters 5 --observers 2 --from apache
 wanted ensemble && part npm run --silent compat:migrate -- --observers 1 --reconfig
+wanted ensemble && part npm run --silent compat:migrate -- --service --light
+wanted ensemble && part npm run --silent compat:migrate -- --service --file-encoding --from apache
 for members in zabra,zabra,zabra zabra,apache,zabra; do
   wanted three && part env ENSEMBLE="$members" npm run --silent compat -- --server three --quiet
 done

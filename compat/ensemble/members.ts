@@ -30,6 +30,8 @@ export class Place {
   props: readonly string[] = [];
   /** Words before the command of its next launch. */
   prefix: readonly string[] = [];
+  /** Whether ZooKeeper runs here without a locale. It then logs a mismatch for each digest in UTF-8. */
+  hasAsciiJvm = false;
   #keys: Record<string, string> = {};
   /** What ran here from when on. */
   readonly #launches: { readonly time: string; readonly kind: string }[] = [];
@@ -297,7 +299,7 @@ export async function within<T>(work: Promise<T>, late = "no answer in time"): P
  * complaints are told apart by our logs: nobody of ours sent it one. False: there are such.
  */
 async function hasNoMismatch(place: Place, places: readonly Place[]): Promise<boolean> {
-  if (place.server === null) return true;
+  if (place.server === null || (place.hasAsciiJvm && place.kind.startsWith("apache"))) return true;
   try {
     await requireNoMismatch(place.server);
     return true;

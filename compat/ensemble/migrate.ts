@@ -5,7 +5,11 @@
  * is at each server when that one goes. With --reconfig the members are in dynamic configuration files, and in the middle of
  * each way the last of them changes its role.
  *
+ * --service runs the members as in serviceSetup.ts, and moves the leader last. --light then replaces the steady
+ * traffic with occasional writes, and --file-encoding adds -Dfile.encoding to the script.
+ *
  *   npm run compat:migrate -- [--voters 3] [--observers 0] [--from apache-3.8.4] [--to apache] [--reconfig] [--seed N] [--verbose]
+ *     [--service [--light] [--file-encoding]]
  */
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -16,6 +20,7 @@ import { seeded } from "../folders/roundSettings.ts";
 import { change, requireOneConfig } from "./configs.ts";
 import { LibraryClient } from "./libraryClient.ts";
 import { LoadedEnsemble, pause, Place } from "./members.ts";
+import { ServiceSetup } from "./serviceSetup.ts";
 
 const { values } = parseArgs({
   options: {
@@ -24,10 +29,15 @@ const { values } = parseArgs({
     from: { type: "string", default: "apache-3.8.4" },
     to: { type: "string" },
     reconfig: { type: "boolean", default: false },
+    service: { type: "boolean", default: false },
+    light: { type: "boolean", default: false },
+    "file-encoding": { type: "boolean", default: false },
     seed: { type: "string", default: "1" },
     verbose: { type: "boolean", default: false },
   },
 });
+if (!values.service && (values.light || values["file-encoding"]))
+  throw new Error("--light and --file-encoding need --service");
 const voters = Number(values.voters);
 const size = voters + Number(values.observers);
 const folder = mkdtempSync(join(tmpdir(), "zabra-migrate-"));
@@ -35,6 +45,7 @@ const places = Array.from({ length: size }, (_, i) => new Place(folder, i + 1, v
 const log = (message: string): void => void (values.verbose && process.stdout.write(`${message}\n`));
 const ensemble = new LoadedEnsemble(places, seeded(Number(values.seed)), log);
 const client = new LibraryClient(places, 6_000);
+const service = values.service ? new ServiceSetup(places, values["file-encoding"]) : null;
 /** What stands behind `server.N=`. */
 const lines = new Map<Place, string>();
 let passed = 0;
@@ -43,7 +54,10 @@ let failed = 0;
 async function step(name: string, run: () => Promise<void>): Promise<void> {
   if (failed > 0) return;
   try {
-    await client.through(() => ensemble.whileWriting(run));
+    await client.through(() =>
+      service !== null && values.light ? service.whileWritingLightly(run) : ensemble.whileWriting(run),
+    );
+    await service?.verify();
     if (values.reconfig)
       await requireOneConfig(
         places,
@@ -62,7 +76,8 @@ async function step(name: string, run: () => Promise<void>): Promise<void> {
 
 /** One server after the other goes, and comes back as another kind. */
 async function goOver(kind: string): Promise<void> {
-  for (const place of places) {
+  const last = service === null ? undefined : (await ensemble.leaderAndFollowers()).leader;
+  for (const place of places.toSorted((a, b) => Number(a === last) - Number(b === last))) {
     await step(`server ${place.sid} is ${kind}`, async () => {
       await client.goTo(place);
       await place.server?.stop();
@@ -96,17 +111,22 @@ try {
   }
   const servers = Object.fromEntries([...lines].map(([{ sid }, line]) => [`server.${sid}`, line]));
   for (const place of places) {
-    await place.prepare(values.reconfig ? { ...servers, reconfigEnabled: "true" } : servers);
+    await place.prepare({
+      ...servers,
+      ...(values.reconfig && { reconfigEnabled: "true" }),
+      ...(values.service && ServiceSetup.settings),
+    });
     await place.launch();
   }
   await Promise.all(places.map((place) => place.serving()));
+  await service?.seed();
   await goOver("zabra");
   await goOver(values.to ?? values.from);
 } finally {
   for (const place of places) await place.server?.kill();
 }
 process.stdout.write(
-  `${ensemble.ackedCount} writes acknowledged; the library was taken in ${client.connectedCount} times\n` +
+  `${ensemble.ackedCount + (service?.ackedCount ?? 0)} writes acknowledged; the library was taken in ${client.connectedCount} times\n` +
     `${passed} passed, ${failed} failed\n`,
 );
 if (failed === 0) rmSync(folder, { recursive: true, force: true });
