@@ -19,11 +19,16 @@ function delaysMs(type: PacketType): number[] {
       canBeCut: true,
       receiveSnapshot: ignore,
     },
-    ports: { report: ignore, master: { dial: () => (hasDialed = true), flushToLeader: ignore, hangUp: ignore } },
+    ports: {
+      report: ignore,
+      master: { dial: () => (hasDialed = true), flushToLeader: ignore, hangUp: ignore },
+    },
     clock,
     owner: { roleOver: () => finder.ended("closed") },
   } as unknown as MasterFinderParts;
-  const finder: MasterFinder = new MasterFinder(parts, () => 0, { leftBy: ignore } as unknown as EnsembleMismatch);
+  const finder: MasterFinder = new MasterFinder(parts, () => 0, {
+    leftBy: ignore,
+  } as unknown as EnsembleMismatch);
   return Array.from({ length: 9 }, () => {
     const startMs = clock.monotonicMs;
     hasDialed = false;
