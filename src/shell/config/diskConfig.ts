@@ -1,5 +1,5 @@
 import { logFolder } from "./misreadFolders.ts";
-import type { Settings } from "./typedValues.ts";
+import { parseJavaInt, remedyFor, type Settings } from "./typedValues.ts";
 
 /** Data folders, and when data is written. */
 export interface DiskConfig {
@@ -28,7 +28,7 @@ export interface DiskConfig {
   readonly serializeLastProcessedZxid: boolean;
   /** At least 3. */
   readonly autopurgeSnapRetainCount: number;
-  /** Turned off by 0 or less. */
+  /** May be a fraction. Turned off by 0 or less. */
   readonly autopurgePurgeIntervalHours: number;
 }
 
@@ -64,8 +64,33 @@ export function buildDisk(settings: Settings, dataDir: string, memoryOnly: boole
     snapshotTrustEmpty: settings.boolean("snapshot.trust.empty"),
     serializeLastProcessedZxid: settings.boolean("serializeLastProcessedZxid.enabled"),
     autopurgeSnapRetainCount: atLeast(settings, "autopurge.snapRetainCount", 3, 3),
-    autopurgePurgeIntervalHours: settings.int("autopurge.purgeInterval"),
+    autopurgePurgeIntervalHours: purgeIntervalHours(settings),
   };
+}
+
+const MS_BY_UNIT: Readonly<Record<string, number>> = {
+  ms: 1,
+  s: 1000,
+  m: 60_000,
+  h: 3_600_000,
+  d: 86_400_000,
+};
+
+/**
+ * Reads hours, or a number with a unit as ZooKeeper 3.10 does (`Time.parseTimeInterval`). DIFFERS: 3.10
+ * overflows from 25 days on, which turns purging off or shortens the interval.
+ */
+function purgeIntervalHours(settings: Settings): number {
+  const name = "autopurge.purgeInterval";
+  const text = settings.text(name, "0");
+  const [, digits = "", unit = "h"] = /^([+-]?\d+)(ms|[smhd])?$/i.exec(text) ?? [];
+  const count = parseJavaInt(digits);
+  if (count === undefined)
+    throw settings.refusal(
+      name,
+      `must be a whole number of hours, or one followed by ms, s, m, h or d${remedyFor(name, text)}`,
+    );
+  return (count * MS_BY_UNIT[unit.toLowerCase()]) / MS_BY_UNIT["h"];
 }
 
 export function atLeast(settings: Settings, name: string, fallback: number, minimum: number): number {

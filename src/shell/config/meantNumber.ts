@@ -29,7 +29,7 @@ function unitOf(
 }
 
 /**
- * Returns the number that somebody meant by a value with a unit, such as 24 by `autopurge.purgeInterval=24h`,
+ * Returns the number that somebody meant by a value with a unit, such as 2000 by `tickTime=2s`,
  * or by a word such as `unlimited`. Null if it cannot be told.
  */
 export function meantNumber(name: string, text: string): number | null {

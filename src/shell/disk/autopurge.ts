@@ -48,7 +48,7 @@ export class Autopurge {
 
   /** Starts purging at each interval. */
   start(): void {
-    if (this.#isOn) this.#wait(this.#config.autopurgePurgeIntervalHours * 3_600_000);
+    if (this.#isOn) this.#wait(Math.round(this.#config.autopurgePurgeIntervalHours * 3_600_000));
   }
 
   #wait(delayMs: number): void {
