@@ -2,7 +2,7 @@
 // npx tsx compat/ensemble/compareSettings.ts. APACHE_VERSION selects the release.
 import { spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -14,19 +14,20 @@ import { check, end } from "./checks.ts";
 const directory = mkdtempSync(join(tmpdir(), "zabra-compare-"));
 const file = join(directory, "zoo.cfg");
 const javaEnv = join(directory, "java.env");
+const password = "changeit";
 const options = {
   commandLine: "-Dzookeeper.enforce.auth.enabled=true",
   argumentFile: "-Dzookeeper.enforce.auth.schemes=digest",
   JAVA_TOOL_OPTIONS: "-Djute.maxbuffer=0x200000",
   JDK_JAVA_OPTIONS: "-Dzookeeper.maxCnxns=50",
-  _JAVA_OPTIONS: "-Dzookeeper.ssl.keyStore.password=hunter2",
+  _JAVA_OPTIONS: `-Dzookeeper.ssl.quorum.keyStore.password=${password}`,
 };
 const names = [
   "enforce.auth.enabled",
   "enforce.auth.schemes",
   "jute.maxbuffer",
   "maxCnxns",
-  "ssl.keyStore.password",
+  "ssl.quorum.keyStore.password",
 ];
 writeFileSync(join(directory, "jvm.options"), `# a comment\n"${options.argumentFile}"\n`);
 
@@ -34,6 +35,19 @@ function compare(pid: number | undefined): { status: number | null; output: stri
   const words = ["dist/bin/zabra.js", "--check-config", file, "--compare", String(pid)];
   const { status, stdout, stderr } = spawnSync(process.execPath, words, { encoding: "utf8", env: {} });
   return { status, output: stdout + stderr };
+}
+
+async function secureMemberLines(): Promise<string[]> {
+  mkdirSync(join(directory, "data"));
+  writeFileSync(join(directory, "data", "myid"), "1");
+  return [
+    "standaloneEnabled=false\ninitLimit=10\nsyncLimit=5",
+    `server.1=127.0.0.1:${await freePort()}:${await freePort()}`,
+    `secureClientPort=${await freePort()}\nsecureClientPortAddress=127.0.0.1`,
+    "serverCnxnFactory=org.apache.zookeeper.server.NettyServerCnxnFactory\nssl.crl=true\nssl.ocsp=true",
+    `ssl.keyStore.location=${resolve("test/fixtures/tls/server.p12")}\nssl.keyStore.password=${password}`,
+    `ssl.trustStore.location=${resolve("test/fixtures/tls/trust.p12")}\nssl.trustStore.password=${password}`,
+  ];
 }
 
 for (const hasAdmin of [true, false]) {
@@ -49,6 +63,8 @@ for (const hasAdmin of [true, false]) {
     "admin.serverAddress=127.0.0.1",
     `admin.serverPort=${await freePort()}`,
   );
+  // For an ensemble member with TLS, ZooKeeper sets more system properties by itself.
+  if (hasAdmin) lines.push(...(await secureMemberLines()));
   writeFileSync(file, `${lines.join("\n")}\n`);
   rmSync(javaEnv, { force: true });
   const { commandLine, argumentFile: _, ...variables } = options;
@@ -70,7 +86,7 @@ for (const hasAdmin of [true, false]) {
     expect(before.status, before.output).to.equal(2);
     const reported = Array.from(before.output.matchAll(/^error: (.*?) differs/gm), ([, name]) => name);
     expect(reported, before.output).to.have.members([...names, "the memory limit"]);
-    expect(before.output).not.to.include("hunter2");
+    expect(before.output).not.to.include(password);
     writeFileSync(javaEnv, `SERVER_JVMFLAGS="-Xmx300m ${Object.values(options).join(" ")}"\n`);
     const after = compare(apache.pid);
     expect(after.status, after.output).to.equal(0);

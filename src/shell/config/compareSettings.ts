@@ -4,7 +4,7 @@ import { findKey, isForeignKey, propertyName, type KeySpec } from "./findKey.ts"
 import { javaSecurityAdvice } from "./javaSecurity.ts";
 import { concernsServer } from "./jvmOptions.ts";
 import type { LoadedConfig } from "./loadConfig.ts";
-import { REDACTED, type ApacheServer } from "./runningApache.ts";
+import { REDACTED, stripPathPrefix, type ApacheServer } from "./runningApache.ts";
 import { isSecuritySetting } from "./securitySettings.ts";
 import { decodeJavaLong, parseJavaDouble, parseJavaLong, type OriginatedValue } from "./typedValues.ts";
 
@@ -86,7 +86,7 @@ function normalize(spec: KeySpec, written: string | undefined, directory: string
     case "boolean":
       return value.toLowerCase();
     case "path":
-      return resolve(directory, value);
+      return resolve(directory, stripPathPrefix(value));
     case "list":
       return value
         .split(",")

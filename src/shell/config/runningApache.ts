@@ -24,8 +24,9 @@ export interface ApacheServer {
 }
 
 const MAIN_CLASS = /^org\.apache\.zookeeper\.server\.(quorum\.QuorumPeerMain|ZooKeeperServerMain)$/;
-/** Properties that ZooKeeper itself sets for `ssl.crl` and `ssl.ocsp`. */
-const DERIVED = /^(com\.sun\.net\.ssl\.checkRevocation|com\.sun\.security\.enableCRLDP)$/;
+/** Properties that ZooKeeper itself sets for `secureClientPort`, `ssl.crl` and `ssl.ocsp`. */
+const DERIVED =
+  /^zookeeper\.authProvider\.x509$|\.(checkRevocation|enableCRLDP|enableStatusRequestExtension)$/;
 const adminTimeoutMs = 5000;
 /** USER_HZ, the unit of times in /proc on every Linux architecture that Node supports. */
 const ticksPerSecond = 100;
@@ -63,7 +64,7 @@ export async function inspectApache(pid: string): Promise<ApacheServer> {
   if (await applyAdminProperties(settings, command.slice(main).join(" "), jvm.notices))
     sources.push("AdminServer");
   const jaasFile = settings.nonEmpty("java.security.auth.login.config");
-  if (jaasFile !== undefined) jvm.readStartupFile(jaasFile.replace(/^=?(file:(\/\/)?)?/, ""));
+  if (jaasFile !== undefined) jvm.readStartupFile(stripPathPrefix(jaasFile));
   return {
     settings,
     workingDirectory: jvm.workingDirectory,
@@ -72,6 +73,11 @@ export async function inspectApache(pid: string): Promise<ApacheServer> {
     sources,
     notices: jvm.notices.all(),
   };
+}
+
+/** Removes the prefixes that Java allows before the path of a JAAS file. */
+export function stripPathPrefix(value: string): string {
+  return value.replace(/^=?(file:(\/\/)?)?/, "");
 }
 
 /** Applies zoo.cfg literally, as `QuorumPeerConfig.parseProperties` does, without Zabra's corrections. */

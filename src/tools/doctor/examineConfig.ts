@@ -3,6 +3,7 @@ import { checkStart } from "../../shell/cli/checkStart.ts";
 import { loadCommandConfig } from "../../shell/cli/commandConfig.ts";
 import type { Notice } from "../../core/zabraError.ts";
 import { ZabraError } from "../../core/zabraError.ts";
+import { checkStartScripts } from "../../shell/config/startScripts.ts";
 import { checkWriteAccess } from "../../shell/config/dataFolders.ts";
 import { loadConfig, type LoadedConfig } from "../../shell/config/loadConfig.ts";
 import { readPropertiesFile } from "../../shell/config/zooCfg.ts";
@@ -68,7 +69,7 @@ async function load(
   const findings: Finding[] = [];
   try {
     loaded = await loadCommandConfig({ kind: "serve", positional: [file], options: {}, defines });
-    for (const notice of loaded.notices)
+    for (const notice of [...loaded.notices, ...checkStartScripts(loaded, process.env)])
       if (notice.level !== "info") findings.push(warningFinding(notice, words));
     checkWriteAccess(loaded.config);
     const asksPeers = loaded.config.ensemble?.tls?.dials === true;
