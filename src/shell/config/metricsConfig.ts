@@ -63,7 +63,7 @@ function isPrometheusProvider(settings: Settings): boolean {
 
 /**
  * Returns the ports for HTTP and HTTPS. If both are the same, it answers both. With httpsPort alone, there is
- * no plain HTTP, as in Apache's next minor version.
+ * no plain HTTP, as in ZooKeeper 3.10.
  */
 function buildPorts(settings: Settings): readonly MetricsPortConfig[] {
   const host = listenHost(settings.text("metricsProvider.httpHost", "0.0.0.0"));

@@ -10,7 +10,7 @@ const closesPerTurn = 250;
 
 /**
  * Disconnects a part of the clients, which then look for another server. Their sessions live on. It is for
- * moving clients away before a restart, and comes from Apache's next minor version. The request has a body
+ * moving clients away before a restart, and comes from ZooKeeper 3.10. The request has a body
  * such as `{"percentage": 50}`.
  */
 export const shedConnections: Command = {
