@@ -1,10 +1,10 @@
-import { readFileSync, readlinkSync, statSync } from "node:fs";
+import { readdirSync, readFileSync, readlinkSync, statSync } from "node:fs";
 import { resolve } from "node:path";
 import { errorCode, errorText } from "../../core/thrown.ts";
 import { Notice, ZabraError } from "../../core/zabraError.ts";
 import { expandArgumentFiles, parseArgumentFile } from "./argumentFiles.ts";
 import { ConfigNotices } from "./configNotices.ts";
-import { findKey } from "./findKey.ts";
+import { findKey, knownKey, propertyName } from "./findKey.ts";
 import { collectSystemProperties, javaHeapLimit, type FlagWords } from "./jvmOptions.ts";
 import { parseJavaProperties } from "./propertiesSyntax.ts";
 import { argumentEntries } from "./startArguments.ts";
@@ -27,6 +27,15 @@ const MAIN_CLASS = /^org\.apache\.zookeeper\.server\.(quorum\.QuorumPeerMain|Zoo
 /** Properties that ZooKeeper itself sets for `secureClientPort`, `ssl.crl` and `ssl.ocsp`. */
 const DERIVED =
   /^zookeeper\.authProvider\.x509$|\.(checkRevocation|enableCRLDP|enableStatusRequestExtension)$/;
+const JAR_OF_3_10 = /\bzookeeper-3\.10\.[^/:]*\.jar/;
+/** Defaults that ZooKeeper 3.10 changed. Zabra keeps those of 3.9. */
+const DEFAULTS_OF_3_10 = {
+  "multiRead.maxOps": "1000",
+  "multiRead.maxResponseBytes": "67108864",
+  "znode.container.maxNeverUsedIntervalMs": "300000",
+  "admin.enableServer": "false",
+  "ssl.quorum.allowReverseDnsLookup": "false",
+};
 const adminTimeoutMs = 5000;
 /** USER_HZ, the unit of times in /proc on every Linux architecture that Node supports. */
 const ticksPerSecond = 100;
@@ -61,8 +70,14 @@ export async function inspectApache(pid: string): Promise<ApacheServer> {
   if (args.length === 1) applyConfigFile(settings, args[0], jvm.readStartupFile(args[0], "latin1"));
   else for (const { key, ...value } of argumentEntries(args)) settings.byName.set(key, value);
   const sources = ["command line", "environment", ...jvm.files];
-  if (await applyAdminProperties(settings, command.slice(main).join(" "), jvm.notices))
+  // A class path with a wildcard does not name the jar, but the JVM keeps the jar open.
+  const is310 = [...command, ...jvm.openFiles()].some((text) => JAR_OF_3_10.test(text));
+  if (
+    settings.boolean("admin.enableServer", !is310) &&
+    (await applyAdminProperties(settings, command.slice(main).join(" "), jvm.notices))
+  )
     sources.push("AdminServer");
+  if (is310) applyDefaultsOf310(settings);
   const jaasFile = settings.nonEmpty("java.security.auth.login.config");
   if (jaasFile !== undefined) jvm.readStartupFile(stripPathPrefix(jaasFile));
   return {
@@ -80,6 +95,13 @@ export function stripPathPrefix(value: string): string {
   return value.replace(/^=?(file:(\/\/)?)?/, "");
 }
 
+function applyDefaultsOf310(settings: Settings): void {
+  const hasQuorumTls = settings.find("ssl.quorum.keyStore.location") !== undefined;
+  for (const [name, value] of Object.entries(DEFAULTS_OF_3_10))
+    if (settings.find(name) === undefined && (hasQuorumTls || !name.startsWith("ssl.")))
+      settings.properties.set(propertyName(knownKey(name)), { value, origin: "the default of 3.10" });
+}
+
 /** Applies zoo.cfg literally, as `QuorumPeerConfig.parseProperties` does, without Zabra's corrections. */
 function applyConfigFile(settings: Settings, file: string, text: string): void {
   for (const entry of parseJavaProperties(text)) {
@@ -92,14 +114,13 @@ function applyConfigFile(settings: Settings, file: string, text: string): void {
 
 /**
  * Replaces the system properties by those that the AdminServer reports, which include properties that were
- * set by code. Returns false if the AdminServer is disabled or unavailable.
+ * set by code. Returns false if the AdminServer is unavailable.
  */
 async function applyAdminProperties(
   settings: Settings,
   javaCommand: string,
   notices: ConfigNotices,
 ): Promise<boolean> {
-  if (!settings.boolean("admin.enableServer", true)) return false;
   const address = settings.text("admin.serverAddress", "0.0.0.0").replace(/^(0\.0\.0\.0|::|)$/, "127.0.0.1");
   const host = /^[^[].*:|^:/.test(address) ? `[${address}]` : address;
   const path = settings.text("admin.commandURL", "/commands");
@@ -156,6 +177,18 @@ class JvmProcess {
 
   readList(name: "cmdline" | "environ"): string[] {
     return this.#read(name).replace(/\0$/, "").split("\0");
+  }
+
+  openFiles(): string[] {
+    const directory = `/proc/${this.#pid}/fd`;
+    return readdirSync(directory).flatMap((fd) => {
+      try {
+        return [readlinkSync(`${directory}/${fd}`)];
+      } catch {
+        // The descriptor was closed in the meantime.
+        return [];
+      }
+    });
   }
 
   /** Returns the options in an environment variable that the JVM reads by itself. */

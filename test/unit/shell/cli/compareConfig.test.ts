@@ -73,6 +73,15 @@ const MAIN = "org.apache.zookeeper.server.quorum.QuorumPeerMain";
     properties["zookeeper.admin.serverPort"] = String((admin.address() as AddressInfo).port);
   }
 
+  it("reports the defaults that ZooKeeper 3.10 changed until they are set for Zabra", async () => {
+    const pid = await start(["-cp", "/opt/zookeeper/lib/zookeeper-3.10.0.jar"]);
+    expect(await compare(pid)).to.match(/^error: multiRead.maxOps differs: .* 1000 \(the default of 3.10\)/);
+    const flags =
+      "-Dzookeeper.multiRead.maxOps=1000 -Dzookeeper.multiRead.maxResponseBytes=67108864 " +
+      "-Dznode.container.maxNeverUsedIntervalMs=300000";
+    expect(await compare(pid, flags)).to.equal("");
+  });
+
   const limit = "-Dzookeeper.maxCnxns=16";
   const sources: [string, string[], Record<string, string>][] = [
     ["the command line", [limit], {}],
