@@ -23,6 +23,7 @@ export const suites: readonly Suite[] = [
   { name: "rust", folder: "rust", library: "zookeeper-client 0.11.2" },
   { name: "c", folder: "c", library: "libzookeeper_mt 3.8.2" },
   { name: "native", folder: "native", library: "npm zookeeper 7.3.0 (native)" },
+  java("3.10.0"),
   java("3.9.5"),
   java("3.8.4"),
   java("3.6.4"),

@@ -3,7 +3,7 @@
 # ours and Apache's server in turns, folders of older versions of Apache's, many seeds of the simulated disk, every
 # client suite against both servers, every package manager, every mutant, and the differential fuzzer for DIFF_MINUTES
 # (60) on each of DIFF_SEEDS (three known ones and a fresh one). Arguments choose parts: fuzz kill folders older disk
-# suites simulate matrix ensemble three mutants difference packages engines kubernetes observe console. SHARE (100) is the percentage of the loops' seconds,
+# suites simulate matrix ensemble three apache310 mutants difference packages engines kubernetes observe console. SHARE (100) is the percentage of the loops' seconds,
 # frames and seeds that are run: whole it takes a night, with SHARE=25 and DIFF_MINUTES=5 some two hours. What no clock
 # of a server or a client decides (fuzzers, simulator, mutants) runs in a second lane beside the rest, at a lower
 # priority. Ends with "N passed, N failed" over all parts.
@@ -112,6 +112,18 @@ wanted ensemble && part npm run --silent compat:migrate -- --voters 5 --observer
 wanted ensemble && part npm run --silent compat:migrate -- --observers 1 --reconfig
 wanted ensemble && part npm run --silent compat:migrate -- --service --light
 wanted ensemble && part npm run --silent compat:migrate -- --service --file-encoding --from apache
+# The client of 3.10.0 is part of "suites".
+if wanted apache310; then
+  with310=(env APACHE_VERSION=3.10.0 npm run --silent)
+  part npx tsx compat/ensemble/apache310.ts
+  part "${with310[@]}" loop:folders -- --seconds "$(share 300)"
+  part "${with310[@]}" loop:ensemble -- --seconds "$(share 300)" --members zabra,apache,zabra --migrate
+  part "${with310[@]}" loop:reconfig -- --seconds "$(share 300)" --kinds apache,zabra
+  part "${with310[@]}" compat:secured -- tls
+  part "${with310[@]}" compat:secured -- sasl
+  part "${with310[@]}" compat:migrate
+  part "${with310[@]}" compat:diff -- --minutes "${DIFF_MINUTES:-60}" --no-save
+fi
 for members in zabra,zabra,zabra zabra,apache,zabra; do
   wanted three && part env ENSEMBLE="$members" npm run --silent compat -- --server three --quiet
 done

@@ -1,7 +1,7 @@
 import { join } from "node:path";
 import { saveCase, readCases } from "./cases.ts";
 import { differs, Duel, kindOf, type Keys, type Outcome } from "./duel.ts";
-import { exclusions, spoilsFolder, type ExclusionName } from "./exclusions.ts";
+import { exclusions, isRejectedQuotaWrite, spoilsFolder, type ExclusionName } from "./exclusions.ts";
 import { generate } from "./generator/generate.ts";
 import type { Options } from "./options.ts";
 import { profiles } from "./profiles.ts";
@@ -46,8 +46,11 @@ export class Campaign {
 
   async run(): Promise<void> {
     const cases = this.#options.cases ? readCases() : [];
-    for (const { name, steps, family, keys = {} } of cases)
-      await this.#judge({ name: `case ${name}`, steps, family, keys });
+    for (const { name, steps, family, keys = {} } of cases) {
+      if (steps.some((step) => step.kind === "send" && step.requests.some(isRejectedQuotaWrite)))
+        this.#exclude("malformed quota data");
+      else await this.#judge({ name: `case ${name}`, steps, family, keys });
+    }
     if (!this.#options.casesOnly) await this.#sequences();
     await this.#stop();
     this.#checkExclusions();

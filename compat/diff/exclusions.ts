@@ -1,6 +1,8 @@
 import { StatsTrack } from "../../src/core/tree/quota/statsTrack.ts";
 import type { Request } from "./steps.ts";
 
+const validatesQuotaData = process.env["APACHE_VERSION"]?.startsWith("3.10.") === true;
+
 /**
  * Where the two servers differ and are to differ. Each names its row of
  * spec/client.md#known-defects and of docs/differences.md. An exclusion that a long run never needs
@@ -43,6 +45,11 @@ export const exclusions = {
     why: "Apache takes it, and dies of the next write below that quota; it is rare",
     perSequencesMin: 100_000,
   },
+  "malformed quota data": {
+    row: "differences.md: ZooKeeper 3.9 and 3.10",
+    why: "ZooKeeper 3.10 rejects it, while 3.9 and Zabra accept it",
+    perSequencesMin: validatesQuotaData ? 500 : Infinity,
+  },
   "digest of a fuzzy snapshot": {
     row: "differences.md: The digest in a snapshot belongs to the zxid that it names",
     why: "Apache now and then stores a digest that does not fit its own snapshot, and complains itself; it is rare",
@@ -62,6 +69,7 @@ export function withheldBy(request: Request, before: readonly Request[]): Exclus
   if (before.some(({ op }) => op === "setACL")) return "request behind a setACL";
   if (before.some(makesLimits) && isBelowRoot(request)) return "requests below a quota in one write";
   if (spoilsCounts(request)) return "counts that cannot be read";
+  if (isRejectedQuotaWrite(request)) return "malformed quota data";
   if (before.some(breaksOff)) return "request behind a multi that breaks off";
   // Until such a node is applied Apache takes it for what its flags say, an ephemeral for example.
   if (before.some((one) => spoilsFolder(one) !== null)) return "container flag";
@@ -84,6 +92,21 @@ function spoilsCounts(request: Request): boolean {
       op.path?.endsWith("/zookeeper_stats") === true &&
       (("frame" in op && op.frame !== undefined) ||
         !StatsTrack.parse(op.data === null ? null : Buffer.from(op.data)).wellFormed),
+  );
+}
+
+/** Whether the Apache version under test rejects the request because of its quota data. */
+export function isRejectedQuotaWrite(request: Request): boolean {
+  const ops = request.op === "multi" ? request.ops : [request];
+  return (
+    validatesQuotaData &&
+    ops.some(
+      (op) =>
+        "data" in op &&
+        /^\/zookeeper\/quota.*\/zookeeper_(limits|stats)$/.test(op.path ?? "") &&
+        (("frame" in op && op.frame !== undefined) ||
+          !StatsTrack.parse(op.data === null ? null : Buffer.from(op.data)).wellFormed),
+    )
   );
 }
 

@@ -23,4 +23,15 @@
     <!-- What the command line of the client needs beyond its declared dependencies. -->
     <dependency><groupId>commons-cli</groupId><artifactId>commons-cli</artifactId><version>1.5.0</version></dependency>
   </dependencies>
+  <profiles>
+    <profile>
+      <!-- From 3.10 on, Netty is optional. TLS needs it. -->
+      <id>netty</id>
+      <activation><property><name>client</name><value>3.10.0</value></property></activation>
+      <dependencies>
+        <dependency><groupId>io.netty</groupId><artifactId>netty-handler</artifactId><version>4.1.130.Final</version></dependency>
+        <dependency><groupId>io.netty</groupId><artifactId>netty-transport-native-epoll</artifactId><version>4.1.130.Final</version></dependency>
+      </dependencies>
+    </profile>
+  </profiles>
 </project>

@@ -37,5 +37,14 @@
         </dependency>
       </dependencies>
     </profile>
+    <profile>
+      <!-- From 3.10 on, Netty is optional. TLS needs it. -->
+      <id>netty</id>
+      <activation><property><name>zookeeper.version</name><value>3.10.0</value></property></activation>
+      <dependencies>
+        <dependency><groupId>io.netty</groupId><artifactId>netty-handler</artifactId><version>4.1.130.Final</version></dependency>
+        <dependency><groupId>io.netty</groupId><artifactId>netty-transport-native-epoll</artifactId><version>4.1.130.Final</version></dependency>
+      </dependencies>
+    </profile>
   </profiles>
 </project>
