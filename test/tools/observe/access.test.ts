@@ -1,5 +1,6 @@
 import { expect } from "chai";
 import { readFileSync } from "node:fs";
+import { fileURLToPath } from "node:url";
 import { FeedReader } from "../../console/feedReader.ts";
 import { word } from "../../ensemble/testEnsemble.ts";
 import { ObservedEnsemble } from "./observedEnsemble.ts";
@@ -47,6 +48,7 @@ describe("access to the observer", function () {
         expect(body).to.include("Authorization: digest super:");
       }
     expect((await get(first, "commands/snapshot", `digest ${superLogin(first)}`))[1]).to.include("secret");
+    expect(JSON.parse((await get(first, "place.json"))[1])).to.include({ isReadOnly: true });
     expect(await word(portOf(first["connectString"]), "dump")).to.include("not in the whitelist");
     const feed = await FeedReader.visit(portOf(first["console"]));
     expect((await feed.next("access")).login).to.equal("needed");
@@ -70,6 +72,43 @@ describe("access to the observer", function () {
     expect((await observer.stop()).stderr).to.match(
       /rejects anonymous clients.*--auth "digest:\$\(cat .*login\)"/,
     );
+  });
+
+  it("requires credentials beside a TLS ensemble, and explains a rejected client certificate", async () => {
+    const stores = fileURLToPath(new URL("../../fixtures/tls/", import.meta.url));
+    setup = await ObservedEnsemble.start({
+      "client.portUnification": true,
+      "ssl.enabledProtocols": "TLSv1.3",
+      "ssl.keyStore.location": `${stores}server.pem`,
+      "ssl.trustStore.location": `${stores}ca.pem`,
+    });
+    const tlsOptions = (name: string): string[] => [
+      "--tls",
+      "--ca",
+      `${stores}ca.pem`,
+      "--cert",
+      stores + name,
+      "--key",
+      stores + name,
+    ];
+    const rejected = await setup.observe(...tlsOptions("stranger.pem")).ended;
+    expect(rejected.stderr).to.include("rejects the client certificate");
+    const first = await setup.observe(...tlsOptions("client.pem")).line();
+    expect(await read(first, "/")).to.equal("SessionClosedRequireAuthError");
+  });
+
+  it("starts to require credentials when the ensemble does", async () => {
+    setup = await ObservedEnsemble.start();
+    const observer = setup.observe();
+    const first = await observer.line();
+    const ports = setup.ensemble.members.map(({ port }) => port);
+    await Promise.all(setup.ensemble.members.map((member) => member.stop()));
+    const enforced = { "enforce.auth.enabled": true, "enforce.auth.schemes": "digest" };
+    await Promise.all(
+      setup.ensemble.members.map((member, i) => member.start({ ...enforced, clientPort: ports[i] })),
+    );
+    await observer.complains;
+    expect(await read(first, "/")).to.equal("SessionClosedRequireAuthError");
   });
 
   it("opens only the metrics with --host", async () => {

@@ -14,9 +14,14 @@ export class Observer {
   readonly #child;
   readonly #output;
 
+  /** @param more Options of the command, and Node's `--max-old-space-size`. */
   constructor(address: string, folder: string, ...more: string[]) {
-    const words = ["observe", address, "--data-dir", folder, "--port", "0", "--admin-port", "0", ...more];
-    const child = spawn(process.execPath, [...programWords, ...words], { stdio: ["ignore", "pipe", "pipe"] });
+    const nodeOptions = more.filter((option) => option.startsWith("--max-old-space-size="));
+    const options = more.filter((option) => !nodeOptions.includes(option));
+    const words = ["observe", address, "--data-dir", folder, "--port", "0", "--admin-port", "0", ...options];
+    const child = spawn(process.execPath, [...nodeOptions, ...programWords, ...words], {
+      stdio: ["ignore", "pipe", "pipe"],
+    });
     this.#child = child;
     this.#output = createInterface(child.stdout).on("line", (line) =>
       this.lines.push(JSON.parse(line) as Line),

@@ -20,6 +20,19 @@ describe("an observer that cannot join", function () {
     expect(code).to.equal(1);
   });
 
+  it("explains a lack of memory instead of crashing", async () => {
+    setup = await ObservedEnsemble.start();
+    const zk = await setup.connect();
+    // Unlike the data of znodes, ACLs are kept in the heap.
+    for (let i = 0; i < 80; i++)
+      await zk.create(`/n${i}`, "", {
+        acl: [{ scheme: "digest", id: `${i}${"x".repeat(900_000)}:hash`, perms: "r" }],
+      });
+    const { code, stderr } = await setup.observe("--max-old-space-size=64").ended;
+    expect(stderr).to.match(/^zabra observe: out of memory: .*--max-old-space-size=<MB>\n$/);
+    expect(code).to.equal(1);
+  });
+
   it("blames its certificate if TLS 1.3 rejects it, and not a member that is down", async () => {
     const tls = {
       sslQuorum: true,
