@@ -4,6 +4,7 @@ import { connect as connectTls } from "node:tls";
 import { connect, type ConnectOptions } from "../../client/node/nodeClient.ts";
 import { tlsSettingsOf } from "../../client/node/tcpLink.ts";
 import type { ZooKeeper } from "../../client/zooKeeper.ts";
+import { NoAuthError, SessionClosedRequireAuthError } from "../../client/zooKeeperErrors.ts";
 import { QuorumConfig } from "../../core/quorum/quorumConfig.ts";
 import { parseQuorumServer, type QuorumServer } from "../../core/quorum/quorumServer.ts";
 import { asError, errorCode, errorText } from "../../core/thrown.ts";
@@ -67,6 +68,7 @@ export async function findEnsemble(
   let members = named.length > 0 || isListed ? named : await askEach(addresses, client);
   let landmarks: Landmarks | null = null;
   let fault = "none of them has a list in /zookeeper/config";
+  let isRejected = false;
   for (const { address } of serving) {
     if (landmarks !== null && members.length > 0) break;
     try {
@@ -79,9 +81,15 @@ export async function findEnsemble(
       }
     } catch (error) {
       fault = `${textOf(address)}: ${errorText(error)}`;
+      isRejected ||= error instanceof SessionClosedRequireAuthError || error instanceof NoAuthError;
     }
   }
   if (members.length === 0 && isListed) members = await askEach(addresses, client);
+  if (members.length === 0 && isRejected)
+    throw impossible(
+      `the servers do not tell their members (${fault})`,
+      "add credentials with --auth, --auth-file or --client-configuration",
+    );
   if (members.length < (isListed || named.length > 0 ? 1 : 2))
     throw impossible(
       isListed

@@ -56,7 +56,12 @@ describe("access to the observer", function () {
   });
 
   it("requires credentials if the ensemble does, and says which", async () => {
-    setup = await ObservedEnsemble.start({ "enforce.auth.enabled": true, "enforce.auth.schemes": "digest" });
+    setup = await ObservedEnsemble.start({
+      "enforce.auth.enabled": true,
+      "enforce.auth.schemes": "digest",
+      "4lw.commands.whitelist": "srvr",
+    });
+    expect((await setup.observe().ended).stderr).to.include("add credentials with --auth");
     const observer = setup.observe("--auth", "digest:app:pw");
     const first = await observer.line();
     await (await setup.connect(undefined, "app:pw")).create("/inside", "text");
