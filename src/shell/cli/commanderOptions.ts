@@ -42,7 +42,7 @@ export function parseWithOptions(words: readonly string[], defines: readonly str
 function createParser(defines: readonly string[], found: (command: Command) => void): Parser {
   const parser = new Parser("zabra")
     .description("A server for clients of Apache ZooKeeper 3.9.")
-    .usage("[options] [zoo.cfg | <port> <dataDir> [tickTime] [maxClientCnxns]]")
+    .usage("[start] [options] [zoo.cfg | <port> <dataDir> [tickTime] [maxClientCnxns]]")
     .exitOverride()
     // Options after a command belong to the command, even if the server has one of the same name.
     .enablePositionalOptions()

@@ -11,6 +11,7 @@ import type { ProgramLogOptions } from "../log/programLog.ts";
 import { checkWritable } from "../log/writableFile.ts";
 import type { Command } from "./commandLine.ts";
 import { loadCommandConfig } from "./commandConfig.ts";
+import { describeUnknownCommand, withoutStartAlias } from "./commandGuesses.ts";
 import { doctorAdvice } from "./doctorAdvice.ts";
 import { ExitCode, exitCodeOf } from "../exitCodes.ts";
 import { stopOnSignals, type RunningServer } from "./signals.ts";
@@ -27,10 +28,13 @@ export interface ServerModule {
 }
 
 /** Checks, prints or serves a configuration. Resolves with the exit code when everything is done. */
-export async function serve(
-  command: ServeCommand,
-  loadServer: () => Promise<ServerModule>,
-): Promise<ExitCode> {
+export async function serve(typed: ServeCommand, loadServer: () => Promise<ServerModule>): Promise<ExitCode> {
+  const command = { ...typed, positional: withoutStartAlias(typed.positional) };
+  const unknown = describeUnknownCommand(command.positional);
+  if (unknown !== null) {
+    process.stderr.write(`zabra: ${unknown}\n`);
+    return ExitCode.INVALID_INVOCATION;
+  }
   let loaded: LoadedConfig;
   let log: ProgramLogOptions;
   const { checkConfig, printConfig, compare } = command.options;
@@ -129,7 +133,9 @@ async function runUntilClosed(
   const forgetErrors = logProcessErrors(log);
   for (const { level: noticeLevel, text } of loaded.notices) log[noticeLevel](text);
   let atWork: RunHooks["atWork"];
-  const starting = runServer(loaded.config, { log, ownsProcess: true, atWork: (core) => atWork?.(core) });
+  // The format may also come from an option or a variable.
+  const config = { ...loaded.config, log: { ...loaded.config.log, format: options.format ?? null } };
+  const starting = runServer(config, { log, ownsProcess: true, atWork: (core) => atWork?.(core) });
   const signals = stopOnSignals(starting, log);
   try {
     const server = await Promise.race([starting, signals.leaving]);
@@ -141,7 +147,9 @@ async function runUntilClosed(
     const { exitCode } = await server.closed;
     return exitCode;
   } catch (error) {
-    log.fatal({ err: error }, `the server could not start: ${errorText(error)}${advice}`);
+    // A ZabraError explains itself. Only an unexpected error needs its stack trace.
+    const fields = error instanceof ZabraError ? { code: error.code } : { err: error };
+    log.fatal(fields, `the server could not start: ${errorText(error)}${advice}`);
     return exitCodeOf(error, ExitCode.UNEXPECTED_ERROR);
   } finally {
     signals.forget();

@@ -144,6 +144,25 @@ describe("the program zabra", function () {
     holder.close();
     expect([damaged.code, taken.code]).to.deep.equal([21, 1]);
     expect(damaged.stdout).to.contain("snapshot.5");
+    expect(taken.stdout).to.contain("stop what uses the port");
+    expect(damaged.stdout + taken.stdout).not.to.contain('"stack"');
+  });
+
+  for (const alias of ["start", "serve"])
+    it(`accepts ${alias} before the arguments of a server`, async () => {
+      writeFileSync(file, `dataDir=${folder}/data\nclientPort=2345\n`);
+      for (const words of [[file], ["--memory", "--port", "2345"], ["2345", `${folder}/data`]]) {
+        const { code, stdout, stderr } = await zabra(alias, ...words, "--print-config");
+        expect([code, stderr]).to.deep.equal([0, ""]);
+        expect(stdout).to.contain("clientPort=2345");
+      }
+    });
+
+  it("explains a word that is neither a command nor a file", async () => {
+    const [typo, stop] = await Promise.all([zabra("docter"), zabra("stop")]);
+    expect([typo.code, stop.code]).to.deep.equal([2, 2]);
+    expect(typo.stderr).to.match(/^zabra: docter is neither a command nor a file; run zabra --help/);
+    expect(stop.stderr).to.contain("zkServer.sh stop");
   });
 
   it("prints values and where they come from, but no secret", async () => {
