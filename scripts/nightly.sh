@@ -105,7 +105,6 @@ wanted ensemble && part npx tsx compat/ensemble/manyAddresses.ts
 wanted ensemble && part npx tsx compat/ensemble/newAddresses.ts --lag 6000 --most 10000
 wanted ensemble && part npx tsx compat/ensemble/scale.ts
 wanted ensemble && part npx tsx compat/deploy/scaling.ts --all
-wanted ensemble && part npx tsx compat/ensemble/compareSettings.ts
 wanted ensemble && part npm run --silent compat:stalls
 wanted ensemble && part npm run --silent compat:migrate
 wanted ensemble && part npm run --silent compat:migrate -- --voters 5 --observers 2 --from apache

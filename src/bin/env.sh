@@ -52,7 +52,7 @@ run_zkenv() {
 # Each variable that these files set is for the server, too.
 set -a
 # The server checks the scripts there for options that it would lose.
-ZABRA_SCRIPT_DIR=$ZOOBINDIR
+export ZABRA_SCRIPT_DIR="$ZOOBINDIR"
 ZABRA_ZKENV=''
 # Debian's zkEnv.sh only leads to the file environment, see below.
 for file in "$ZOOBINDIR/zkEnv.sh" "$ZOOBINDIR/../libexec/zkEnv.sh"; do

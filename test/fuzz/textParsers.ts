@@ -138,7 +138,11 @@ export const TEXT_PARSERS: readonly TextParser[] = [
     samples: ["%d{yyyy-MM-dd'T'HH:mm} [myid:%X{myid}] - %-5p [%t:%C{1}@%L] - %m%n"],
     parse: patternLayout,
   },
-  { name: "log line", samples: ['{"level":30,"time":1,"msg":"a b","port":1}\n'], parse: formatLogLine },
+  {
+    name: "log line",
+    samples: ['{"level":30,"time":1,"msg":"a b","port":1}\n'],
+    parse: (text) => formatLogLine(text),
+  },
   {
     name: "server line",
     samples: ["a:1:2|[::1]:3:4:observer;0.0.0.0:5"],
