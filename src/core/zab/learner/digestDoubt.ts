@@ -69,7 +69,7 @@ export class DigestDoubt {
     this.#isRootSet = (this.#isRootSet && !isCalm) || setsRoot(op);
     if (fits === null) return "fits";
     if (fits) this.#isOpen = false;
-    else if (foretoldWrongly.has(op.type) || (this.#isRootSet && isAtRoot(op))) this.#isOpen = true;
+    else if (foretoldWrongly.has(op.type) || (isAtRoot(op) && this.#isRootSet)) this.#isOpen = true;
     else if (!this.#isOpen || isCalm) return "differs";
     return fits ? "fits" : "doubt";
   }
