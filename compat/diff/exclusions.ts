@@ -103,6 +103,7 @@ export function isRejectedQuotaWrite(request: Request): boolean {
     ops.some(
       (op) =>
         "data" in op &&
+        "path" in op &&
         /^\/zookeeper\/quota.*\/zookeeper_(limits|stats)$/.test(op.path ?? "") &&
         (("frame" in op && op.frame !== undefined) ||
           !StatsTrack.parse(op.data === null ? null : Buffer.from(op.data)).wellFormed),
