@@ -115,8 +115,9 @@ function drawServerOptions(
     outboundBytesMax: bounds.clientBytesMax,
     largeRequestThresholdBytes: draws.pick("largeRequestThreshold", -1, 60),
     largeRequestMaxBytes: draws.pick("largeRequestMaxBytes", 100 << 20, 40_000),
-    multiReadMaxOps: draws.pick("multiRead.maxOps", 0, 2),
-    multiReadMaxResponseBytes: draws.pick("multiRead.maxResponseBytes", 0, 20),
+    // High enough for the multiRead of the transfers workload, which must succeed.
+    multiReadMaxOps: draws.pick("multiRead.maxOps", 0, 3),
+    multiReadMaxResponseBytes: draws.pick("multiRead.maxResponseBytes", 0, 200),
     requestThrottle: {
       maxRequests: draws.pick("request_throttle_max_requests", 0, 1, 3, 20),
       stallTimeMs: draws.pick("request_throttle_stall_time", 100, 0, 5),
