@@ -120,7 +120,7 @@ if wanted apache310; then
   part "${with310[@]}" loop:reconfig -- --seconds "$(share 300)" --kinds apache,zabra
   part "${with310[@]}" compat:secured -- tls
   part "${with310[@]}" compat:secured -- sasl
-  part "${with310[@]}" compat:migrate
+  part "${with310[@]}" compat:migrate -- --from apache
   part "${with310[@]}" compat:diff -- --minutes "${DIFF_MINUTES:-60}" --no-save
 fi
 for members in zabra,zabra,zabra zabra,apache,zabra; do
