@@ -7,6 +7,7 @@ import type { Command } from "./adminCommand.ts";
 import { checkLogin, credentialsIn, type Credentials, type Login, type Refusal } from "./login.ts";
 import { LoginPace, WrongLoginLines } from "./wrongLogins.ts";
 import { fromOtherSite, fromOutside, notServing, tooManyWrong, underOtherName } from "./commandRefusals.ts";
+import { isRemoteProgramUsingFqdn } from "./hostGuard.ts";
 import { isListed, isServerName, isFromOtherSite } from "./crossSiteRequests.ts";
 
 /** What a login is judged by. */
@@ -48,7 +49,9 @@ export class Gate {
   /** Checks a request for a command. It may have to wait if its client has guessed passwords. */
   async admit(command: Command, exchange: HttpExchange): Promise<Admission> {
     const caller = callerOf(exchange.request, this.#source.config.auth.useXForwardedFor);
-    const needsLogin = "needsLogin" in command && command.needsLogin === true;
+    const needsLogin =
+      ("needsLogin" in command && command.needsLogin === true) ||
+      this.#source.guest?.isPublicCommand(command.names[0]) === false;
     const usesLogin = "usesLogin" in command && command.usesLogin === true;
     const changes = command.changes === true;
     const pageRefusal = needsLogin || usesLogin || changes ? this.#pageRefusal(exchange) : null;
@@ -107,11 +110,13 @@ export class Gate {
     { address, isLocal, isOverLoopback }: Caller,
     pageRefusal: Refusal | null,
   ): Login | Refusal {
-    const { config, machines } = this.#source;
+    const { config, machines, guest } = this.#source;
     // The server may have lost its role while the request has waited.
     if (machines.core === null) return { status: 503, error: notServing };
     const login = checkLogin(credentials, address, identities, machines.core);
-    if ("status" in login || login.grantedTo === "user") return login;
+    if (!("status" in login) && login.grantedTo === "user") return login;
+    if (guest !== undefined) return { status: credentials ? 403 : 401, error: guest.loginError };
+    if ("status" in login) return login;
     // A proxy on this machine may ask for the addresses that the ACL names, as in Apache.
     const isVouchedFor = login.grantedTo === "address" && isOverLoopback;
     const isOpen = isLocal || isVouchedFor || this.#openToAnyone;
@@ -119,12 +124,15 @@ export class Gate {
   }
 
   /** Refuses what a web page may have sent without its reader's knowledge. */
-  #pageRefusal({ request: { headers } }: HttpExchange): Refusal | null {
+  #pageRefusal({ request }: HttpExchange): Refusal | null {
+    const { headers } = request;
     const { config } = this.#source;
     if (isFromOtherSite(headers, (host) => isListed(host, config))) return fromOtherSite;
     const { host = "" } = headers;
     const ensemble = this.#source.view()?.ensemble() ?? null;
     const members = ensemble === null ? [] : [...ensemble.voters, ensemble.self ?? []].flat();
-    return isServerName(host, config, members) ? null : underOtherName(host);
+    return isServerName(host, config, members) || isRemoteProgramUsingFqdn(request)
+      ? null
+      : underOtherName(host);
   }
 }

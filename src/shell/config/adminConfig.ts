@@ -109,7 +109,7 @@ function consoleUrls(settings: Settings): readonly string[] {
 }
 
 /** Returns the names of `admin.hostNames`. A port behind a name does not matter, so it is left out. */
-function hostNames(settings: Settings): readonly string[] {
+export function hostNames(settings: Settings): readonly string[] {
   const names = (settings.text("admin.hostNames") ?? "").toLowerCase().split(",");
   return names.map((name) => name.trim().replace(/:\d+$/, "")).filter((name) => name !== "");
 }
@@ -117,7 +117,7 @@ function hostNames(settings: Settings): readonly string[] {
 /** Returns the path without a slash at its end. */
 function commandUrl(settings: Settings): string {
   const written = settings.text("admin.commandURL", commandUrlDefault);
-  const path = `/${written.replace(/^\/+|\/+$/g, "")}`;
+  const path = `/${written.replace(/^\/+|(?<!\/)\/+$/g, "")}`;
   if (/^[\w\-./~]+$/.test(path)) return path === "/" ? "" : path;
   warn(
     settings,
@@ -138,6 +138,8 @@ function adminTls(settings: Settings): AdminTlsConfig | null {
     reload: settings.boolean("sslQuorumReloadCertFiles"),
     settings: {
       ...readTls(settings, "ssl.quorum."),
+      // As in ZooKeeper 3.10, the AdminServer verifies clients with ssl.quorum.trustStore only.
+      serverTrustStore: undefined,
       clientAuth: needsCertificate ? "NEED" : "NONE",
       superUser: settings.text("X509AuthenticationProvider.superUser"),
       // Operators may come from any address.

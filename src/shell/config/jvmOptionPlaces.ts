@@ -2,10 +2,11 @@ import { basename, dirname, join } from "node:path";
 import { errorCode } from "../../core/thrown.ts";
 import { ZabraError } from "../../core/zabraError.ts";
 import { readTextFile } from "../textFile.ts";
+import { expandArgumentFiles } from "./argumentFiles.ts";
 import type { ConfigInput } from "./startArguments.ts";
 import { concernsServer, setsMemory, splitOptions, splitShellWords, type FlagWords } from "./jvmOptions.ts";
 import type { ConfigNotices } from "./configNotices.ts";
-import { readAssignments, unknownMark, writtenText, type Assignment } from "./javaEnv.ts";
+import { readAssignments, unknownMark, writtenText, type Assignment, type Assignments } from "./javaEnv.ts";
 
 export type Environment = Readonly<Record<string, string | undefined>>;
 
@@ -51,11 +52,29 @@ export function optionPlaces(
     ...autocreatePlaces(env["ZOO_DATADIR_AUTOCREATE_DISABLE"], "ZOO_DATADIR_AUTOCREATE_DISABLE"),
     ...SERVER_VARIABLES.map((name) => placeOf(name, env[name])),
     { origin: "the arguments", words: defines },
-  ];
+  ].map((place: FlagWords) => withArgumentFiles(place, notices));
   warnUnreadVariables(env, places, notices);
   return places.map((place) =>
     isHeapSet(env) ? { ...place, words: place.words.filter((word) => !setsMemory(word)) } : place,
   );
+}
+
+/** Adds the options of `@file`. An unreadable file stops the start, unless it may be for another program. */
+function withArgumentFiles(place: FlagWords, notices: ConfigNotices): FlagWords {
+  const words = expandArgumentFiles(place.words, (file) => {
+    try {
+      return readTextFile(file);
+    } catch (error) {
+      if (!(error instanceof ZabraError)) throw error;
+      const failure = error.after(`${place.origin}: the argument file ${file} `);
+      if (place.isShared !== true) throw failure;
+      notices.warn(failure.message);
+      return "";
+    }
+  });
+  const isOfOthers = (word: string): boolean =>
+    place.isShared === true && setsMemory(word) && !place.words.includes(word);
+  return { ...place, words: words.filter((word) => !isOfOthers(word)) };
 }
 
 /**
@@ -96,7 +115,7 @@ function filePlaces(file: string, env: Environment, notices: ConfigNotices): Fla
   const text = readShellFile(file, notices);
   if (text === null) return [];
   const own = new Set([...JVM_VARIABLES, ...SERVER_VARIABLES]);
-  const { variables, unread } = readAssignments(text, (name) =>
+  const { variables, unread } = readFileAssignments(file, text, (name) =>
     own.has(name) ? undefined : (env[name] ?? (name === "ZOOCFGDIR" ? dirname(file) : undefined)),
   );
   if (unread.length > 0) {
@@ -116,6 +135,14 @@ function filePlaces(file: string, env: Environment, notices: ConfigNotices): Fla
     return found === undefined ? [] : [knownWords(`${file} line ${found.line}`, found, notices)];
   });
   return [...heaps, ...autocreatePlaces(autocreate?.value, `${file} line ${autocreate?.line}`), ...places];
+}
+
+function readFileAssignments(file: string, ...input: Parameters<typeof readAssignments>): Assignments {
+  try {
+    return readAssignments(...input);
+  } catch (error) {
+    throw error instanceof ZabraError ? error.after(`${file} `) : error;
+  }
 }
 
 function readShellFile(file: string, notices: ConfigNotices): string | null {

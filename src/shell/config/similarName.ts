@@ -1,7 +1,11 @@
 import { serverKeyNames } from "./findKey.ts";
 
+/** A longer name resembles no key, and would be slow to compare. */
+const nameCharsMax = 200;
+
 /** Returns the known key that a misspelt name probably means, if there is one. */
 export function similarName(name: string): string | undefined {
+  if (name.length > nameCharsMax) return undefined;
   return nearName(name) ?? misspelt(name) ?? sameWords(name);
 }
 
@@ -99,7 +103,7 @@ const WORDS: Readonly<Record<string, string | undefined>> = {
 };
 
 /** Returns the words of a name, such as `admin`, `server` and `port` of `admin.serverPort`. */
-function wordsOf(name: string): string[] {
+export function wordsOf(name: string): string[] {
   const parts = name.replace(/([a-z])([A-Z])/g, "$1 $2").split(/[._\-\s]+/);
   return parts.filter((part) => part !== "").map((part) => part.toLowerCase());
 }

@@ -1,5 +1,6 @@
 import { errorText } from "../../core/thrown.ts";
 import { AdminTls } from "../admin/adminTls.ts";
+import { createHostCheck } from "../admin/hostGuard.ts";
 import { metricsClaims } from "../config/configuredPorts.ts";
 import type { MetricsPortConfig } from "../config/serverConfig.ts";
 import { inPieces } from "../fourLetter/textPieces.ts";
@@ -38,9 +39,10 @@ export interface MetricsPort {
  */
 export async function openMetrics(source: OperationsSource): Promise<MetricsPort | null> {
   const { config, log, machines } = source;
-  if (config.metrics === null) return null;
+  // `zabra observe` collects metrics, but serves them on the AdminServer's port.
+  if (config.metrics === null || config.metrics.ports.length === 0) return null;
   const gc = config.metrics.exportJvmInfo ? new GcTimes() : null;
-  const routes = new HttpRoutes(log);
+  const routes = new HttpRoutes(log, createHostCheck(source, config.metrics.ports[0].address.host));
   addMetricsRoute(routes, source, gc);
   const tries = config.metrics.ports.map((port) => openPort(port, routes, source));
   const open = (await Promise.all(tries)).filter((port) => port !== null);
@@ -67,11 +69,11 @@ export function addMetricsRoute(routes: HttpRoutes, source: OperationsSource, gc
     health: () => readiness(source.health()),
     certificateEnds: () => source.health().certificateEnds(),
     repairCount: () => machines.peer?.repairCount ?? null,
-    comparedCount: () => source.guest?.proof.compared ?? null,
     gc,
   };
+  const collect = (): Iterable<string> => source.guest?.exportMetrics(scrape(shown)) ?? scrape(shown);
   for (const method of ["GET", "POST"] as const)
-    routes.on(method, "/metrics", (exchange) => answer(exchange, shown));
+    routes.on(method, "/metrics", (exchange) => answer(exchange, collect));
 }
 
 async function openPort(
@@ -99,10 +101,10 @@ async function openPort(
   return http;
 }
 
-function answer({ request, response, query }: HttpExchange, source: ScrapeSource): void {
+function answer({ request, response, query }: HttpExchange, collect: () => Iterable<string>): void {
   response.setHeader("Content-Type", expositionType);
   if (request.method === "HEAD") return void response.end();
   const names = new Set(query.getAll("name[]"));
-  const text = names.size === 0 ? scrape(source) : onlyNames(scrape(source), names);
+  const text = names.size === 0 ? collect() : onlyNames(collect(), names);
   sendPieces(response, inPieces(text), () => response.end());
 }

@@ -10,8 +10,10 @@ import {
 } from "../../core/auth/authSettings.ts";
 import { RequiredLogin } from "../../core/auth/requiredLogin.ts";
 import { SaslNegotiation, type SaslOptions } from "../../core/auth/sasl/saslNegotiation.ts";
+import { findCharset, legacyCharsets } from "../../node/jvmCharsets.ts";
 import { nodeHashFunctions } from "../../node/nodeHashFunctions.ts";
 import { saslPasswords } from "../config/jaasFile.ts";
+import type { Guest } from "../quorum/guest.ts";
 
 /** Most bytes, beyond one reply, that may wait for a client that does not read. */
 const outboundBytesMax = 64 * 1024 * 1024;
@@ -44,6 +46,8 @@ export function coreOptions(
     ),
     largeRequestThresholdBytes: limits.largeRequestThresholdBytes,
     largeRequestMaxBytes: limits.largeRequestMaxBytes,
+    multiReadMaxOps: limits.multiReadMaxOps,
+    multiReadMaxResponseBytes: limits.multiReadMaxResponseBytes,
     requestThrottle: {
       maxRequests: requests.maxRequests,
       stallTimeMs: requests.stallTimeMs,
@@ -90,11 +94,11 @@ export function coreOptions(
 export function authSetup(
   config: ServerConfig,
   beginKerberos: SaslOptions["beginKerberos"] = null,
+  guest?: Guest,
 ): Pick<ServerOptions, "access" | "enforcement" | "sasl"> {
   const passwords = saslPasswords(config.sasl);
   const settings = authSettings(config, passwords !== null);
-  const access = new AccessControl(settings, nodeHashFunctions);
-  const enforcement = new RequiredLogin(settings, (scheme) => access.hasScheme(scheme));
+  const { access, enforcement } = guest?.createAuth(settings) ?? createAuth(settings);
   const sasl = new SaslNegotiation({
     passwords,
     beginKerberos,
@@ -105,6 +109,11 @@ export function authSetup(
     nextNonce: () => randomBytes(30).toString("base64"),
   });
   return { access, enforcement, sasl };
+}
+
+function createAuth(settings: AuthSettings): Pick<ServerOptions, "access" | "enforcement"> {
+  const access = new AccessControl(settings, nodeHashFunctions);
+  return { access, enforcement: new RequiredLogin(settings, (scheme) => access.hasScheme(scheme)) };
 }
 
 const packageName = "org.apache.zookeeper.server.auth.";
@@ -126,6 +135,8 @@ function authSettings({ auth }: ServerConfig, saslEnabled: boolean): AuthSetting
     skipAcl: auth.skipAcl,
     digestEnabled: auth.schemes.has("digest"),
     digestAlg: auth.digestAlg,
+    jvmCharset: auth.fileEncoding === undefined ? undefined : findCharset(auth.fileEncoding),
+    legacyCharsets,
     superDigest: auth.superDigest ?? null,
     x509SuperUser: auth.x509SuperUser ?? null,
     saslSuperUsers: auth.saslSuperUsers,

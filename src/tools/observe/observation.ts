@@ -3,26 +3,32 @@ import { formatHex } from "../../../protocol/longs.ts";
 import { PeerState, type Notification } from "../../../protocol/records/election.ts";
 import type { ConnectOptions } from "../../client/node/nodeClient.ts";
 import { assert } from "../../core/assert.ts";
+import type { AuthSettings } from "../../core/auth/authSettings.ts";
 import type { MasterLink } from "../../core/peer/peerPorts.ts";
 import { QuorumConfig } from "../../core/quorum/quorumConfig.ts";
 import type { GuestProof } from "../../core/stats/feedForm.ts";
 import type { Proposed } from "../../core/zab/roleOwner.ts";
 import { ZabraError } from "../../core/zabraError.ts";
+import { wallMs } from "../../node/realTime.ts";
 import type { Guest, GuestServer } from "../../shell/quorum/guest.ts";
 import type { PacketStream } from "../../shell/quorum/packetSocket.ts";
 import { hostAndPort } from "../../shell/running/serverAddress.ts";
+import type { AccessPolicy } from "./accessPolicy.ts";
 import { Comparison } from "./comparison.ts";
+import { noEvidence, type DifferenceDetails, type Evidence } from "./evidence.ts";
 import { askEach, impossible, type FoundEnsemble } from "./findEnsemble.ts";
 import { GentleLink } from "./gentleLink.ts";
 import type { MemberList } from "./memberList.ts";
 import type { ObservedFolder } from "./observedFolder.ts";
 import type { ObserveOptions } from "./observeOptions.ts";
+import { ObserverAccessControl, ObserverRequiredLogin } from "./observerAuth.ts";
+import { formatMetrics, omitZnodeNames } from "./observerMetrics.ts";
 import type { ReportLine } from "./reportLines.ts";
 
 /** Why an observation ends. */
 export type Ending =
-  | { readonly kind: "stopped" }
-  | { readonly kind: "different"; readonly zxid: bigint; readonly path?: string | undefined }
+  | { readonly kind: "stopped"; readonly isTimeUp?: true }
+  | { readonly kind: "different"; readonly zxid: bigint; readonly details?: DifferenceDetails | undefined }
   | { readonly kind: "failed"; readonly error: unknown };
 
 export interface ObservationParts {
@@ -31,6 +37,7 @@ export interface ObservationParts {
   readonly found: FoundEnsemble;
   readonly members: MemberList;
   readonly folder: ObservedFolder;
+  readonly policy: AccessPolicy;
   tell(line: ReportLine): void;
   /** The first call counts. */
   end(ending: Ending): void;
@@ -49,9 +56,14 @@ export class Observation implements Guest {
   unknownLeader: bigint | null = null;
   /** Where the tree was when it was found to have changed on disk. Null if it has not. */
   changedAt: bigint | null = null;
+  readonly loginError =
+    "zabra observe serves this only to its super user: add the header 'Authorization: digest super:<password>', " +
+    "with the password from the file 'login' in its data directory, or that of your own superDigest";
   readonly #parts: ObservationParts;
   #opened: { readonly server: GuestServer; readonly comparison: Comparison } | null = null;
   #link: GentleLink | null = null;
+  /** When the next snapshot is allowed, in ms since 1970. */
+  #waitingUntilMs = 0;
 
   constructor(parts: ObservationParts) {
     this.#parts = parts;
@@ -77,6 +89,26 @@ export class Observation implements Guest {
     return this.#opened?.comparison.proof ?? { by: "digests", compared: 0, voterGroups: [] };
   }
 
+  get evidence(): Evidence {
+    const evidence = this.#opened?.comparison.evidence ?? noEvidence;
+    const isWaiting = evidence.state === "disconnected" && wallMs() < this.#waitingUntilMs;
+    return isWaiting ? { ...evidence, state: "waiting" } : evidence;
+  }
+
+  isPublicCommand(name: string): boolean {
+    return this.#parts.policy.isPublicCommand(name);
+  }
+
+  createAuth(settings: AuthSettings): ReturnType<Guest["createAuth"]> {
+    const access = new ObserverAccessControl(settings, this.#parts.policy);
+    return { access, enforcement: new ObserverRequiredLogin(settings, access) };
+  }
+
+  *exportMetrics(texts: Iterable<string>): Generator<string> {
+    for (const text of texts) yield this.#parts.policy.showsNames ? text : omitZnodeNames(text);
+    yield formatMetrics(this.evidence);
+  }
+
   opened(server: GuestServer): void {
     const { found, client, folder, members, tell, end } = this.#parts;
     if (folder.hasChanged(server.data)) this.changedAt = server.data.lastZxid;
@@ -84,7 +116,8 @@ export class Observation implements Guest {
     folder.note({ members: memberPlaces(members) });
     const comparison = new Comparison(server, found, client, {
       tell,
-      differs: (zxid, path) => end({ kind: "different", zxid, path }),
+      differs: (zxid, details) => end({ kind: "different", zxid, details }),
+      failed: (error) => end({ kind: "failed", error }),
     });
     this.#opened = { server, comparison };
   }
@@ -93,13 +126,16 @@ export class Observation implements Guest {
     const { folder, options, tell, end } = this.#parts;
     this.#link = new GentleLink(link, folder, options.snapshotBytesMax, {
       mayReplace: () => {
-        const zxid = this.changedAt ?? this.comparison.digests.suspectZxid;
+        const zxid = this.changedAt ?? this.comparison.differentAt ?? this.comparison.digests.suspectZxid;
         // A snapshot would hide the fault.
         if (zxid !== null) end({ kind: "different", zxid });
         else this.comparison.replacing();
         return zxid === null;
       },
-      waits: (untilMs) => tell({ event: "waiting", until: new Date(untilMs).toISOString() }),
+      waits: (untilMs) => {
+        this.#waitingUntilMs = untilMs;
+        tell({ event: "waiting", until: new Date(untilMs).toISOString() });
+      },
       failed: (error) => end({ kind: "failed", error }),
     });
     return this.#link;

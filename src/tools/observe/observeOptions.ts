@@ -9,13 +9,15 @@ import { readToolWords } from "../transfer/toolWords.ts";
 export const observeHelp = `Usage: zabra observe <host:port[,host:port...]> [options]
 
 Follows a running ensemble as an observer that no list names, and compares its own tree with the leader's.
-The addresses are client ports. The ensemble needs no change. Nothing is written to it.
+The addresses are client ports. Name all members: znodes and ACLs are compared with each of them.
+The ensemble needs no change. Nothing is written to it.
 Run it on a server, not on a laptop: a machine that sleeps in the middle of a snapshot fills the leader's memory.
 
   --data-dir <folder>     where its copy of all znodes is kept; zabra-observe by default
   --port <n>              port for clients that read; 2181 or the next free one
   --admin-port <n>        port of console, commands and /metrics; 8080 or the next free one
-  --host <address>        0.0.0.0 opens both ports to other machines; the console then asks for a login
+  --host <address>        0.0.0.0 lets other machines scrape /metrics; reading znodes then needs the credentials
+                          in <data-dir>/login
   --for <time>            stop after so long, such as 90s, 30m, 8h or 7d
   --max-snapshot <size>   give up on a larger tree; 1g by default
   --server <id=host:port:port>  a member, as in 1=zk1:2888:3888; once for each, if the servers list none
@@ -25,7 +27,7 @@ Run it on a server, not on a laptop: a machine that sleeps in the middle of a sn
   --tls, --ca, --cert, --key, --auth, --auth-file, --client-configuration
                           for the client ports, as in zabra shell
 
-Exit codes: 0 stopped, 1 not possible, 2 bad arguments, 22 the trees differ.
+Exit codes: 0 stopped with no difference, 1 failed or proved nothing, 2 bad arguments, 22 the trees differ.
 `;
 
 /** What a command line asks of `zabra observe`. */

@@ -3,7 +3,7 @@ import { createWriteStream } from "node:fs";
 import { realpath, rename, rm, stat } from "node:fs/promises";
 import { Readable } from "node:stream";
 import { pipeline } from "node:stream/promises";
-import { parseConnectString } from "../../client/connectString.ts";
+import { parseConnectStringOrSrv } from "../../client/connectString.ts";
 import { exportLines } from "../../core/changes/exportLines.ts";
 import { withQuotas } from "../../core/changes/ownPaths.ts";
 import { znodesOf } from "../../core/changes/znodeWalk.ts";
@@ -88,7 +88,7 @@ function plainOnes(
   path: string,
   output: string | undefined,
 ): string {
-  const { host } = parseConnectString(server).servers[0];
+  const host = parseConnectStringOrSrv(server).servers.at(0)?.host ?? "<server>";
   const words = [`http://${host.includes(":") ? `[${host}]` : host}:8080`];
   if (path !== "/") words.push("--path", shellWord(path));
   if (output !== undefined) words.push("--output", shellWord(output));
@@ -155,7 +155,8 @@ async function writeOut(
 
 /**
  * Writes a file under another name first, so that half an export replaces nothing. A link stays one, and a
- * file keeps its rights. What is no file, as /dev/null, must not be replaced by one.
+ * file keeps its mode. A new file is private, because it ignores ACLs. What is no file, as /dev/null, must
+ * not be replaced by one.
  */
 async function toFile(source: Readable, output: string, signal: AbortSignal): Promise<void> {
   const before = await stat(output).catch(() => null);
@@ -164,7 +165,9 @@ async function toFile(source: Readable, output: string, signal: AbortSignal): Pr
   // In containers, many processes have the same number.
   const part = isReplaced ? `${target}.${randomUUID()}.tmp` : output;
   try {
-    await pipeline(source, createWriteStream(part, { mode: before?.mode, flush: isReplaced }), { signal });
+    await pipeline(source, createWriteStream(part, { mode: before?.mode ?? 0o600, flush: isReplaced }), {
+      signal,
+    });
     if (isReplaced) await rename(part, target);
   } catch (error) {
     if (isReplaced) await rm(part, { force: true });

@@ -115,11 +115,12 @@ describe("the warning about a setting without effect names the setting to use", 
   ];
   for (const [name, key] of names)
     it(`${name}: ${key}`, () => {
-      expect(load(`${name}=5`).warnings.join()).to.match(new RegExp(`did you mean ${key}\\?$`));
+      const end = /^(ssl|4lw|clientSecure)/.test(name) ? "; correct the setting or remove it" : "";
+      expect(outcome(`${name}=5`)).to.match(new RegExp(`did you mean ${key}\\?${end}$`));
     });
 
   const numbers: [string, string][] = [
-    ["autopurge.purgeInterval=24h", "autopurge.purgeInterval=24"],
+    ["autopurge.purgeInterval=120min", "autopurge.purgeInterval=2"],
     ["autopurge.purgeInterval=off", "autopurge.purgeInterval=0"],
     ["tickTime=2s", "tickTime=2000"],
     ["maxClientCnxns=unlimited", "maxClientCnxns=0"],
@@ -148,7 +149,7 @@ describe("the warning about a setting without effect names the setting to use", 
     });
 
   it("and no number for a value with a unit that does not divide", () => {
-    for (const text of ["autopurge.purgeInterval=30m", "initLimit=10s", "tickTime=2 apples"])
+    for (const text of ["initLimit=10s", "tickTime=2 apples"])
       expect(outcome(text), text).to.match(/whole number$/);
   });
 
@@ -197,7 +198,7 @@ describe("the warning about a setting without effect names the setting to use", 
   });
 
   it("and no setting for a name that is like none", () => {
-    for (const name of ["my.app.port", "client.id", "region", "ssl.vendor.option"])
+    for (const name of ["my.app.port", "client.id", "region", "vendor.option"])
       expect(load(`${name}=5`).warnings.join(), name).to.match(/which nothing reads$/);
   });
 

@@ -37,6 +37,26 @@ describe("loadConfig", () => {
     throw new Error(`accepted: ${text}`);
   }
 
+  describe("a secure client port in server.N", () => {
+    beforeEach(() => {
+      mkdirSync(join(folder, "data"));
+      writeFileSync(join(folder, "data", "myid"), "1");
+    });
+    const lines = "initLimit=5\nsyncLimit=2\nserver.1=a:1:2;;10.0.0.1:2281\nserver.2=b:1:2;;2281\n";
+
+    it("sets secureClientPort and its address", () => {
+      const { network } = load(`dataDir=${folder}/data\n${lines}`, { raw: true }).config;
+      expect(network.clientAddress).to.equal(null);
+      expect(network.secureClientAddress).to.deep.equal({ host: "10.0.0.1", port: 2281 });
+    });
+
+    it("must agree with secureClientPort", () => {
+      expect(failure(`${lines}secureClientPort=2282`).message).to.include(
+        "secureClientPort=2282: differs from the secure client part of server.1",
+      );
+    });
+  });
+
   describe("values", () => {
     const cases: [string, (config: ServerConfig) => unknown, unknown][] = [
       ["", (c) => c.sessions.tickTimeMs, 3000],
@@ -46,6 +66,14 @@ describe("loadConfig", () => {
       [" tickTime \t=  2000  ", (c) => c.sessions.tickTimeMs, 2000],
       ["tickTime=1\ntickTime=2", (c) => c.sessions.tickTimeMs, 2],
       ["", (c) => c.limits.maxClientCnxns, 60],
+      ["autopurge.purgeInterval=2", (c) => c.disk.autopurgePurgeIntervalHours, 2],
+      ["autopurge.purgeInterval=30m", (c) => c.disk.autopurgePurgeIntervalHours, 0.5],
+      ["autopurge.purgeInterval=900S", (c) => c.disk.autopurgePurgeIntervalHours, 0.25],
+      ["autopurge.purgeInterval=1800000ms", (c) => c.disk.autopurgePurgeIntervalHours, 0.5],
+      ["autopurge.purgeInterval=30d", (c) => c.disk.autopurgePurgeIntervalHours, 720],
+      ["", (c) => [c.limits.multiReadMaxOps, c.limits.multiReadMaxResponseBytes], [0, 0]],
+      ["multiRead.maxOps=5", (c) => c.limits.multiReadMaxOps, 5],
+      ["multiRead.maxResponseBytes=4096", (c) => c.limits.multiReadMaxResponseBytes, 4096],
       ["", (c) => c.network.clientAddress, { host: null, port: 2181 }],
       ["clientPortAddress=127.0.0.1", (c) => c.network.clientAddress, { host: "127.0.0.1", port: 2181 }],
       ["clientPortAddress=0.0.0.0", (c) => c.network.clientAddress, { host: null, port: 2181 }],
@@ -149,7 +177,6 @@ describe("loadConfig", () => {
       ["an observer beside one", "server.1=h:1:2\nserver.2=h:1:2:observer", /at least two/],
       ["a line that is none", "server.1=h:1", /must be host:port/],
       ["a number that is none", "server.x=h:1:2", /must end in the number/],
-      ["a metrics class", "metricsProvider.className=my.Provider", /no such provider/],
       ["an audit class", "audit.enable=true\naudit.impl.class=my.Audit", /Java class/],
       [
         "an auth class that clients must log in by",
