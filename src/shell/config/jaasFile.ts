@@ -53,6 +53,18 @@ export function jaasPath(settings: Settings): string | undefined {
   return path;
 }
 
+/** Whether the JAAS file or its path refers to a property. An unreadable file gets its error elsewhere. */
+export function isUsedByJaas(settings: Settings, property: string): boolean {
+  const reference = `\${${property}}`;
+  if (settings.find(FILE_KEY)?.value.includes(reference) === true) return true;
+  const path = jaasPath(settings);
+  try {
+    return path !== undefined && readTextFile(path).includes(reference);
+  } catch {
+    return false;
+  }
+}
+
 function pathOfUrl(url: string, settings: Settings): string {
   try {
     return fileURLToPath(url);

@@ -1,6 +1,7 @@
 import { dirname, join } from "node:path";
 import { ZabraError } from "../../core/zabraError.ts";
 import { findKey, isForeignKey, knownKey, propertyName } from "./findKey.ts";
+import { isUsedByJaas } from "./jaasFile.ts";
 import { javaSecurityAdvice } from "./javaSecurity.ts";
 import { isSecuritySetting } from "./securitySettings.ts";
 import { misspeltName, similarName } from "./similarName.ts";
@@ -20,7 +21,8 @@ export function checkUnknownNames(settings: Settings): void {
     if (findKey(name) === undefined) report(name, found, `nothing reads ${name}${hintFor(name)}`);
   for (const [property, found] of settings.properties) {
     const complaint = unknownNameComplaint(settings, property, found.value);
-    if (complaint !== null) report(property.replace(/^(zookeeper\.){1,2}/, ""), found, complaint);
+    if (complaint !== null && !isUsedByJaas(settings, property))
+      report(property.replace(/^(zookeeper\.){1,2}/, ""), found, complaint);
   }
   // DIFFERS: Apache ignores unknown settings, which leaves a server less protected than its operator thinks.
   if (unsafe.length > 0)
