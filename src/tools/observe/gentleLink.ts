@@ -3,7 +3,7 @@ import { join } from "node:path";
 import type { SnapshotStream } from "../../core/peer/peerDisk.ts";
 import type { MasterLink } from "../../core/peer/peerPorts.ts";
 import { errorText } from "../../core/thrown.ts";
-import type { ZabraError } from "../../core/zabraError.ts";
+import { ZabraError } from "../../core/zabraError.ts";
 import type { Learner, LearnerPort } from "../../core/zab/learner/learner.ts";
 import { wallMs } from "../../node/realTime.ts";
 import { megabytes } from "../backup/takeBackup.ts";
@@ -74,7 +74,12 @@ export class GentleLink implements MasterLink {
       isBusy: () => this.#snapshot?.isStarved === false,
       failed: (error) =>
         this.#host.failed(
-          impossible(`${path} takes no more data (${errorText(error)})`, "make room, or change --data-dir"),
+          error instanceof ZabraError
+            ? error
+            : impossible(
+                `${path} takes no more data (${errorText(error)})`,
+                "make room, or change --data-dir",
+              ),
         ),
     });
     return this.#spool;

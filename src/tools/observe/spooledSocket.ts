@@ -4,7 +4,10 @@ import { Duplex } from "node:stream";
 import { clearTimeout, setImmediate, setTimeout } from "../../node/realTime.ts";
 import { writeWhole } from "../../node/writeWhole.ts";
 import type { PacketStream } from "../../shell/quorum/packetSocket.ts";
+import { checkMemory } from "./memoryCheck.ts";
 
+/** A snapshot can fill the heap between two timed checks, so memory is also checked after this many bytes. */
+const memoryCheckBytes = 1 << 20;
 /** What is passed on in one turn of the event loop. Node reads eight times as much from the socket in one. */
 const turnBytesMax = 256 * 1024;
 const endLookMs = 20;
@@ -34,6 +37,7 @@ export class SpooledSocket extends Duplex implements PacketStream {
   #readAt = 0;
   #writeAt = 0;
   #turnBytes = 0;
+  #uncheckedBytes = 0;
   #isWanted = false;
   #isTurnAsked = false;
   #isSocketOver = false;
@@ -91,6 +95,11 @@ export class SpooledSocket extends Duplex implements PacketStream {
   }
 
   #pass(chunk: Buffer): void {
+    this.#uncheckedBytes += chunk.length;
+    if (this.#uncheckedBytes >= memoryCheckBytes) {
+      this.#uncheckedBytes = 0;
+      checkMemory();
+    }
     this.#turnBytes += chunk.length;
     this.#isWanted = false;
     // `_read` may be called in between.
