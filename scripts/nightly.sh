@@ -110,7 +110,7 @@ wanted ensemble && part npm run --silent compat:migrate
 wanted ensemble && part npm run --silent compat:migrate -- --voters 5 --observers 2 --from apache
 wanted ensemble && part npm run --silent compat:migrate -- --observers 1 --reconfig
 wanted ensemble && part npm run --silent compat:migrate -- --service --light
-wanted ensemble && part npm run --silent compat:migrate -- --service --file-encoding --from apache
+wanted ensemble && part npm run --silent compat:migrate -- --service --from apache
 # The client of 3.10.0 is part of "suites".
 if wanted apache310; then
   with310=(env APACHE_VERSION=3.10.0 npm run --silent)

@@ -6,10 +6,10 @@
  * each way the last of them changes its role.
  *
  * --service runs the members as in serviceSetup.ts, and moves the leader last. --light then replaces the steady
- * traffic with occasional writes, and --file-encoding adds -Dfile.encoding to the script.
+ * traffic with occasional writes.
  *
  *   npm run compat:migrate -- [--voters 3] [--observers 0] [--from apache-3.8.4] [--to apache] [--reconfig] [--seed N] [--verbose]
- *     [--service [--light] [--file-encoding]]
+ *     [--service [--light]]
  */
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -31,13 +31,11 @@ const { values } = parseArgs({
     reconfig: { type: "boolean", default: false },
     service: { type: "boolean", default: false },
     light: { type: "boolean", default: false },
-    "file-encoding": { type: "boolean", default: false },
     seed: { type: "string", default: "1" },
     verbose: { type: "boolean", default: false },
   },
 });
-if (!values.service && (values.light || values["file-encoding"]))
-  throw new Error("--light and --file-encoding need --service");
+if (!values.service && values.light) throw new Error("--light needs --service");
 const voters = Number(values.voters);
 const size = voters + Number(values.observers);
 const folder = mkdtempSync(join(tmpdir(), "zabra-migrate-"));
@@ -45,7 +43,7 @@ const places = Array.from({ length: size }, (_, i) => new Place(folder, i + 1, v
 const log = (message: string): void => void (values.verbose && process.stdout.write(`${message}\n`));
 const ensemble = new LoadedEnsemble(places, seeded(Number(values.seed)), log);
 const client = new LibraryClient(places, 6_000);
-const service = values.service ? new ServiceSetup(places, values["file-encoding"]) : null;
+const service = values.service ? new ServiceSetup(places) : null;
 /** What stands behind `server.N=`. */
 const lines = new Map<Place, string>();
 let passed = 0;

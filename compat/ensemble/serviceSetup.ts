@@ -21,19 +21,17 @@ export class ServiceSetup {
   /** Number of acknowledged writes of the light traffic. */
   ackedCount = 0;
   readonly #places: readonly Place[];
-  readonly #hasFileEncoding: boolean;
   /** The znodes that only the owner of the password can use. */
   readonly #protectedPaths = [root];
   #beatVersion = 0;
 
-  /** @param hasFileEncoding Whether the script names the charset, which a rollback needs for new ACLs. */
-  constructor(places: readonly Place[], hasFileEncoding: boolean) {
+  constructor(places: readonly Place[]) {
     this.#places = places;
-    this.#hasFileEncoding = hasFileEncoding;
     const options = [
       "-Dzookeeper.authProvider.1=org.apache.zookeeper.server.auth.EnsembleAuthenticationProvider",
       "-Dzookeeper.ensembleAuthName=production",
-      ...(hasFileEncoding ? ["-Dfile.encoding=US-ASCII"] : []),
+      // The manual asks for this option if passwords are not ASCII. It is the default of this JVM already.
+      "-Dfile.encoding=US-ASCII",
     ];
     for (const place of places) {
       mkdirSync(join(place.folder, "bin"), { recursive: true });
@@ -85,9 +83,11 @@ export class ServiceSetup {
         }
         const version = (await zk.exists(beat))?.version ?? -1;
         if (version < this.#beatVersion) throw new Error(`server ${place.sid} lacks an acknowledged write`);
-        const acl = this.#hasFileEncoding ? "creator" : "open";
-        const created = await zk.create(`${root}/日本-`, "", { acl, mode: "persistent-sequential" });
-        if (this.#hasFileEncoding) this.#protectedPaths.push(created);
+        const created = await zk.create(`${root}/日本-`, "", {
+          acl: "creator",
+          mode: "persistent-sequential",
+        });
+        this.#protectedPaths.push(created);
       });
       const log = join(place.folder, "zabra.log");
       const text = existsSync(log) ? readFileSync(log, "utf8") : "";

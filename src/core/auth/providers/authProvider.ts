@@ -24,7 +24,7 @@ export type AuthResult =
       readonly add: AuthId[];
       readonly metric?: EnsembleAuthMetric;
       readonly isWrongSuper?: boolean;
-      /** The charset, other than the configured one, in which an ACL has these credentials. */
+      /** A charset that is not configured, in which the credentials would match an ACL or `superDigest`. */
       readonly legacyCharset?: string;
     }
   | { readonly ok: false; readonly silent?: boolean; readonly metric?: EnsembleAuthMetric };

@@ -66,19 +66,22 @@ export class DigestProvider implements AuthProvider {
     const { jvmCharset, superDigest } = this.#settings;
     const utf8Id = this.#idOf(decodeUtf8(data));
     const id = jvmCharset === undefined ? utf8Id : this.#idOf(jvmCharset.decode(data));
-    const legacyIds = this.#legacyIds(data);
-    const isSuper =
-      superDigest !== null && (id === superDigest || utf8Id === superDigest || legacyIds.has(superDigest));
-    legacyIds.delete(id);
-    legacyIds.delete(utf8Id);
+    const used = [...this.#legacyIds(data)].filter(
+      ([each]) =>
+        each !== id &&
+        each !== utf8Id &&
+        (each === superDigest || connection.acls?.hasDigestId(each) === true),
+    );
+    // In another charset, one password can have the hash of another, so only the configured charset counts.
+    const aliases = [utf8Id, ...used.filter(([, name]) => name === jvmCharset?.name).map(([each]) => each)];
+    const isSuper = superDigest !== null && (id === superDigest || aliases.includes(superDigest));
     const isNew = (one: AuthId): boolean =>
       !connection.authIds.some((o) => o.scheme === one.scheme && o.id === one.id);
     const add: AuthId[] = [
       ...(isSuper ? [{ scheme: "super", id: "" }] : []),
       { scheme: "digest", id },
     ].filter(isNew);
-    const used = [...legacyIds].filter(([each]) => connection.acls?.hasDigestId(each) === true);
-    for (const alias of [utf8Id, ...used.map(([each]) => each)])
+    for (const alias of aliases)
       if (alias !== id && isNew({ scheme: "digest", id: alias }))
         add.push({ scheme: "digest", id: alias }, { scheme: aliasScheme, id: alias });
     const isWrongSuper = !isSuper && superDigest !== null && this.userName(id) === this.userName(superDigest);
@@ -99,13 +102,14 @@ export class DigestProvider implements AuthProvider {
   /**
    * Returns the ids of non-ASCII credentials on JVMs with other default charsets, each with the first such
    * charset. ZooKeeper decodes credentials in the default charset. It hashes the text in UTF-8, or before 3.7
-   * in the default charset. DIFFERS: ZooKeeper knows only the charset of its own JVM.
+   * in the default charset. DIFFERS: Zabra accepts both hashes of the configured charset.
    */
   #legacyIds(data: Uint8Array): Map<string, string> {
     const ids = new Map<string, string>();
     if (data.length > legacyBytesMax || data.every((byte) => byte < 0x80)) return ids;
     const bytes = new Uint8Array(data.length * bytesPerUnitMax);
-    for (const charset of [usAscii, ...(this.#settings.legacyCharsets?.() ?? [])]) {
+    const { jvmCharset = usAscii, legacyCharsets } = this.#settings;
+    for (const charset of new Set([jvmCharset, usAscii, ...(legacyCharsets?.() ?? [])])) {
       const text = charset.decode(data);
       for (const id of [
         this.#idOf(text),

@@ -36,8 +36,8 @@ export class AuthRequests {
     if (result.ok && result.legacyCharset !== undefined)
       this.#server.refusals.report(
         "legacy charset",
-        `ACLs contain digest credentials that ZooKeeper decoded as ${result.legacyCharset}, and they are accepted. ` +
-          `Until you no longer need a rollback, set -Dfile.encoding=${result.legacyCharset} so that ZooKeeper accepts new ACLs too`,
+        `digest credentials would match an ACL or superDigest only if decoded as ${result.legacyCharset}. ` +
+          `If ZooKeeper ran with that charset, add -Dfile.encoding=${result.legacyCharset} to SERVER_JVMFLAGS`,
       );
     if (result.metric !== undefined) this.#server.metrics.counters[result.metric].add(1);
     if (result.ok && result.isWrongSuper === true) this.#wrongSuper(connection);
