@@ -5,6 +5,7 @@ import { SyncRequest } from "../../../protocol/records/client.ts";
 import type { ConnectOptions } from "../../client/node/nodeClient.ts";
 import type { QuorumServer } from "../../core/quorum/quorumServer.ts";
 import type { ZooKeeperServer } from "../../core/server/zooKeeperServer.ts";
+import { isDigestDue } from "../../core/stats/digestLog.ts";
 import type { GuestProof } from "../../core/stats/feedForm.ts";
 import { setsRoot } from "../../core/writes/mispredictions.ts";
 import { readTxn, txnPaths, type DecodedTxn } from "../../core/writes/txnOp.ts";
@@ -66,6 +67,10 @@ export class Comparison {
   #voterGroups: GuestProof["voterGroups"] = [];
   /** The groups of the last look. They count when the next look finds them again. */
   #seenGroups = "[]";
+  /** The groups for which a znode was last searched because charsets can explain them. */
+  #searchedGroups = "[]";
+  /** Up to this transaction, a voter's digest may depend on the charset of its JVM. */
+  #nonAsciiZxid = -1n;
 
   constructor(server: GuestServer, found: FoundEnsemble, client: ConnectOptions, host: ComparisonHost) {
     this.#server = server;
@@ -83,11 +88,17 @@ export class Comparison {
     };
   }
 
+  /** Whether a znode differs, and it is not known yet on which side. */
+  get hasSuspectZnode(): boolean {
+    return (this.#reads?.suspectPath ?? null) !== null;
+  }
+
   get evidence(): Evidence {
     const { compared, voterGroups } = this.proof;
-    const { compared: aclsCompared = 0, skipped: aclsSkipped = 0 } = this.#reads ?? {};
+    const { aclsCompared = 0, aclsSkipped = 0 } = this.#reads ?? {};
     const isStalled = this.#hasDigests ? this.#isDoubtTold : steadyMs() - this.#lastRead.ms > unprovenMs;
-    let state: Evidence["state"] = isStalled || compared + aclsCompared === 0 ? "unproven" : "ok";
+    let state: Evidence["state"] =
+      isStalled || this.hasSuspectZnode || compared + aclsCompared === 0 ? "unproven" : "ok";
     if (voterGroups.length > 0) state = "voters-differ";
     if (this.#server.context.machines.core === null) state = "disconnected";
     if (this.differentAt !== null) state = "different";
@@ -109,6 +120,7 @@ export class Comparison {
     const { digest } = txn;
     this.#sinceRootSet = setsRoot(txn.op) ? 0 : this.#sinceRootSet + 1;
     if (digest === null || !isExact) return;
+    if (isDigestDue(zxid) && this.#dependsOnCharset()) this.#nonAsciiZxid = zxid;
     const gap = tree.digestGap(digest);
     const isRootSet = this.#sinceRootSet < inFlightMax;
     this.digests.applied(zxid, gap, () => explainsGap(tree, txn, gap, isRootSet), steadyMs());
@@ -271,22 +283,43 @@ export class Comparison {
     const { zxid, idsByDigest } = found;
     const groups = idsByDigest.size > 1 ? [...idsByDigest.values()] : [];
     const seen = JSON.stringify(groups);
-    if (seen === this.#seenGroups && seen !== JSON.stringify(this.#voterGroups)) {
+    if (this.#dependsOnCharset() && zxid > this.#nonAsciiZxid) this.#nonAsciiZxid = zxid;
+    const isRepeated = seen === this.#seenGroups;
+    this.#seenGroups = seen;
+    if (zxid <= this.#nonAsciiZxid) {
+      this.#voterGroups = [];
+      if (isRepeated && groups.length > 0) await this.#searchAmongVoters(seen);
+      return;
+    }
+    if (isRepeated && seen !== JSON.stringify(this.#voterGroups)) {
       this.#voterGroups = groups;
       if (groups.length > 0) {
         const path = (await this.#reads?.search([]))?.path;
         this.#reportVoters(zxid, groups, findOutliers(groups), path);
       }
     }
-    this.#seenGroups = seen;
     // These digests are no predictions, so they decide even if the leader never rests.
     const own = this.#core?.digestLog.entries.find((entry) => entry.zxid === zxid);
-    const isOther =
-      own !== undefined &&
-      !this.#server.data.tree.hasNonAsciiPaths() &&
-      !idsByDigest.has(BigInt.asUintN(64, own.digest));
+    const isOther = own !== undefined && !idsByDigest.has(BigInt.asUintN(64, own.digest));
     if (isOther && groups.length === 0 && this.digests.hasMismatch)
       this.reportDifference(zxid, { servers: [...idsByDigest.values()].flat(), outliers: [this.#ownId] });
+  }
+
+  #dependsOnCharset(): boolean {
+    const { tree } = this.#server.data;
+    return tree.owesDigests || tree.hasNonAsciiPaths();
+  }
+
+  /** Equal trees have different digests in different charsets, so only a znode proves that voters differ. */
+  async #searchAmongVoters(groups: string): Promise<void> {
+    if (groups === this.#searchedGroups) return;
+    this.#searchedGroups = groups;
+    const found = (await this.#reads?.search([])) ?? null;
+    if (found !== null && this.#reads !== null) this.#reads.suspectPath = found.path;
+    else
+      this.#server.context.log.warn(
+        `the digests of the voters ${groups} differ, but no differing znode was found; with non-ASCII paths, different JVM charsets explain this`,
+      );
   }
 
   async stop(): Promise<void> {

@@ -16,7 +16,7 @@ export interface Evidence {
   readonly state: ObserverState;
   /** See `GuestProof.compared`. */
   readonly compared: number;
-  /** Znodes that the walk found equal, including their ACLs, and znodes that it could not read. */
+  /** Znodes that the walk found equal, including their ACLs, and znodes that it could not fully read. */
   readonly aclsCompared: number;
   readonly aclsSkipped: number;
   /** Voters that disagree with the others. */

@@ -20,7 +20,7 @@ export function formatMetrics({ state, compared, aclsCompared, aclsSkipped, outl
       "zabra_observer_acls_skipped_total",
       "counter",
       aclsSkipped,
-      "Znodes that the observer could not read",
+      "Znodes that the observer could not fully read",
     ),
     familyText("zabra_observer_state", "gauge", "1 for the observer's current state"),
     ...observerStates.map((each) =>

@@ -3,7 +3,14 @@ import type { Tree } from "../../core/tree/tree.ts";
 import { delay, steadyMs } from "../../node/realTime.ts";
 import { TreeWalk } from "./treeWalk.ts";
 import { VoterSessions, type VoterSession } from "./voterSessions.ts";
-import { compareZnode, copyZnode, isUnchanged, type Znode } from "./znodeComparison.ts";
+import {
+  compareZnode,
+  copyZnode,
+  isUnchanged,
+  knownIdentities,
+  type Znode,
+  type ZnodeResult,
+} from "./znodeComparison.ts";
 
 const roundMs = 1000;
 const readTimeoutMs = 10_000;
@@ -24,6 +31,7 @@ export interface ZnodeDifference {
   readonly path: string;
   /** Servers whose znode is not the observer's. Never empty. */
   readonly differing: readonly number[];
+  /** Servers that show the observer's znode, or hide it as its ACL demands. */
   readonly agreeing: readonly number[];
 }
 
@@ -42,6 +50,8 @@ export interface ReadProofHost {
 
 interface Reading extends ZnodeDifference {
   readonly own: Znode;
+  /** The results of the servers that have answered. */
+  readonly results: readonly ZnodeResult[];
 }
 
 /**
@@ -49,14 +59,20 @@ interface Reading extends ZnodeDifference {
  * it was the same here before and after the servers were read, so a concurrent write is never a difference.
  */
 export class ReadProof {
-  /** Znodes that were equal, and znodes that no server let the session read. */
+  /** Znodes that were equal as far as the session can see. */
   compared = 0;
-  skipped = 0;
+  /** Znodes that were equal in every part, and znodes of which a server withheld a part. */
+  aclsCompared = 0;
+  aclsSkipped = 0;
+  /** A znode that differs, until enough servers have answered to tell who is wrong. Each round reads it. */
+  suspectPath: string | null = null;
   /** Resolves after the first round. */
   readonly started: Promise<void>;
   readonly #host: ReadProofHost;
   readonly #stopped = new AbortController();
   readonly #sessions: VoterSessions;
+  readonly #addressCount: number;
+  readonly #identities: ReadonlySet<string>;
   readonly #written = new Set<string>();
   readonly #done: Promise<void>;
   #walk = new TreeWalk();
@@ -66,6 +82,8 @@ export class ReadProof {
   /** @param addresses Client ports. */
   constructor(addresses: readonly string[], client: ConnectOptions, host: ReadProofHost) {
     this.#host = host;
+    this.#addressCount = new Set(addresses).size;
+    this.#identities = knownIdentities(client);
     this.#sessions = new VoterSessions(addresses, client, this.#stopped.signal, (text) => host.warn(text));
     // An unresponsive server must not delay the others.
     this.started = Promise.race([this.#sessions.started, this.#pause(roundMs)]).then(() => this.#round());
@@ -117,44 +135,70 @@ export class ReadProof {
     if (tree === null || serverCount === 0 || this.#stopped.signal.aborted) return;
     if (this.#walk.isDone) this.#walk = new TreeWalk();
     const reported = this.#reported;
-    const paths = new Set([...(reported === null ? [] : [reported.path]), ...this.#written]);
+    const { suspectPath } = this;
+    const watched = [...new Set([reported?.path ?? [], suspectPath ?? []].flat())];
+    const paths = new Set(this.#written);
     this.#written.clear();
-    for (const path of this.#walk.next(tree, readsMax - paths.size)) paths.add(path);
+    for (const path of this.#walk.next(tree, readsMax - paths.size - watched.length)) paths.add(path);
+    for (const path of watched) paths.delete(path);
     const dataBytesMax = this.#host.hasDigests() ? smallDataBytes : Infinity;
-    const readings = await this.#read(copyZnodes(tree, [...paths], dataBytesMax));
-    for (const { differing, agreeing } of readings)
-      if (differing.length === 0 && agreeing.length > 0) this.compared++;
-      else if (differing.length === 0) this.skipped++;
+    const readings = await this.#read([
+      ...copyZnodes(tree, watched, Infinity),
+      ...copyZnodes(tree, [...paths], dataBytesMax),
+    ]);
+    for (const { results } of readings) this.#count(results);
     if (reported !== null && isResolved(reported, readings)) {
       this.#reported = null;
       this.#host.onResolved();
     }
     const found = await this.#confirm(tree, readings);
+    const suspect = readings.find(({ path }) => path === suspectPath);
+    if (this.suspectPath === suspectPath && suspect?.agreeing.length !== 0) this.suspectPath = null;
     // A znode that no server confirms is the worse finding.
     const next =
-      found.find(({ agreeing }) => agreeing.length === 0 && this.#isConclusive(found)) ?? found.at(0);
-    if (next === undefined || (this.#reported !== null && !this.#isConclusive([next]))) return;
-    this.#reported = next;
-    this.#host.onDifference(next);
+      found.find((each) => this.#isConclusive(each)) ??
+      (this.#reported === null ? found.find(({ agreeing }) => agreeing.length > 0) : undefined);
+    if (next !== undefined) {
+      this.#reported = next;
+      this.#host.onDifference(next);
+    } else if (found.length > 0 && this.#reported === null && this.suspectPath === null) {
+      const [{ path, differing }] = found;
+      this.suspectPath = path;
+      this.#host.warn(
+        `znode ${path} differs on server ${differing.join(", ")}; waiting for the other servers to tell which copy is wrong`,
+      );
+    }
+  }
+
+  #count(results: readonly ZnodeResult[]): void {
+    if (results.includes("different")) return;
+    if (results.some((result) => result !== "hidden")) this.compared++;
+    if (results.length > 0 && results.every((result) => result === "same")) this.aclsCompared++;
+    else this.aclsSkipped++;
   }
 
   /**
-   * Whether a znode differs on every server that answered, and not only on those that are known to differ.
+   * Whether the observer's znode is the wrong one: it differs on every server that answered, these are a
+   * majority of the named servers, and not all of them are known to differ from the other voters.
    */
-  #isConclusive(found: readonly ZnodeDifference[]): boolean {
+  #isConclusive({ agreeing, differing }: ZnodeDifference): boolean {
     const known = this.#reported?.differing ?? [];
-    return found.some(
-      ({ agreeing, differing }) => agreeing.length === 0 && differing.some((id) => !known.includes(id)),
+    return (
+      agreeing.length === 0 &&
+      differing.length > this.#addressCount / 2 &&
+      differing.some((id) => !known.includes(id))
     );
   }
 
   /** Compares znodes with each connected server. */
   async #read(znodes: readonly Znode[]): Promise<Reading[]> {
     const signal = AbortSignal.any([this.#stopped.signal, AbortSignal.timeout(readTimeoutMs)]);
-    const readFrom = async (session: VoterSession): Promise<string[]> => {
+    const readFrom = async (session: VoterSession): Promise<ZnodeResult[]> => {
       try {
         await session.zk.sync({ signal });
-        return await Promise.all(znodes.map((own) => compareZnode(own, session.zk, signal)));
+        return await Promise.all(
+          znodes.map((own) => compareZnode(own, session.zk, this.#identities, signal)),
+        );
       } catch (error) {
         session.failure ??= error;
         return [];
@@ -162,13 +206,14 @@ export class ReadProof {
     };
     const sessions = this.#sessions.connected;
     const results = await Promise.all(sessions.map(readFrom));
-    const serversWith = (result: string, index: number): number[] =>
-      sessions.filter((_, i) => results[i][index] === result).map(({ id }) => id);
+    const serversWith = (index: number, ...wanted: ZnodeResult[]): number[] =>
+      sessions.filter((_, i) => wanted.includes(results[i][index])).map(({ id }) => id);
     return znodes.map((own, index) => ({
       own,
       path: own.path,
-      differing: serversWith("different", index),
-      agreeing: serversWith("same", index),
+      results: results.flatMap((each) => each.at(index) ?? []),
+      differing: serversWith(index, "different"),
+      agreeing: serversWith(index, "same", "partial", "hidden"),
     }));
   }
 

@@ -46,7 +46,7 @@ export function reportText(line: ReportLine, isTerminal: boolean, timeMs: number
 }
 
 function formatStatus({ state, compared, aclsCompared, aclsSkipped, differ }: Status): string {
-  const skipped = aclsSkipped === 0 ? "" : ` (${countText(aclsSkipped)} unreadable)`;
+  const skipped = aclsSkipped === 0 ? "" : ` (${countText(aclsSkipped)} skipped)`;
   const counts = `${countText(compared)} compared, ${countText(aclsCompared)} ACLs compared${skipped}`;
   return `${counts}${differ === undefined ? "" : ", 0 differ"}${state === "ok" ? "" : `; ${state}`}`;
 }

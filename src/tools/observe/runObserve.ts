@@ -250,6 +250,7 @@ class ObserveRun {
   async #finish(ending: Ending): Promise<number> {
     const { server, guest } = this.#running ?? {};
     const { state, compared, aclsCompared, aclsSkipped } = guest?.evidence ?? noEvidence;
+    const isInDoubt = state === "voters-differ" || guest?.comparison.hasSuspectZnode === true;
     const isInStep = (guest?.server.context.machines.core ?? null) !== null;
     // What has no excuse when the observation ends must not pass for "no difference".
     const late =
@@ -276,10 +277,10 @@ class ObserveRun {
     if (end.kind === "failed") throw end.error;
     if (isInStep && this.#early === null) guest?.noteStop();
     const hasCompared = compared + aclsCompared > 0;
-    const differ = hasCompared && state !== "voters-differ" ? { differ: 0 as const } : {};
+    const differ = hasCompared && !isInDoubt ? { differ: 0 as const } : {};
     this.#write({ end: "stopped", compared, ...differ, state, aclsCompared, aclsSkipped });
     if (!hasCompared) throw impossible("stopped before anything was compared", "run it for longer");
-    if (state === "voters-differ" || (end.isTimeUp === true && state !== "ok"))
+    if (isInDoubt || (end.isTimeUp === true && state !== "ok"))
       throw impossible(
         `stopped in the state ${state}, so the trees are not proven equal`,
         "see the earlier lines",

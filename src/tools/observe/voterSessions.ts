@@ -10,6 +10,8 @@ const reconnectTimeoutMs = 30_000;
 /** A server that is down costs nothing to retry. One that rejects the client logs each attempt. */
 const unreachableBackoffMsMax = 5000;
 const rejectedBackoffMsMax = 600_000;
+/** A server that hangs must not delay the stop. Its session expires instead. */
+const closeTimeoutMs = 1000;
 
 export interface VoterSession {
   /** The ID of the server. */
@@ -54,7 +56,7 @@ export class VoterSessions {
     return [...new Map(usable.map((session) => [session.id, session])).values()].sort((a, b) => a.id - b.id);
   }
 
-  /** Resolves when all sessions are closed. */
+  /** Resolves when all sessions are closed or abandoned. */
   get closed(): Promise<unknown> {
     return Promise.all(this.#loops);
   }
@@ -92,7 +94,7 @@ export class VoterSessions {
       return session.failure;
     } finally {
       this.#sessions.delete(session);
-      await zk.close();
+      await Promise.race([zk.close(), delay(closeTimeoutMs, null, { ref: false })]);
     }
   }
 }

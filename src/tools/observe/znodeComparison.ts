@@ -1,6 +1,8 @@
+import { createHash } from "node:crypto";
 import { JuteWriter } from "../../../protocol/jute/writer.ts";
 import { Stat } from "../../../protocol/records/client.ts";
 import { aclEntries, type AclEntry } from "../../client/aclForm.ts";
+import type { ConnectOptions } from "../../client/node/nodeClient.ts";
 import type { ZooKeeper } from "../../client/zooKeeper.ts";
 import { NoAuthError, NoNodeError } from "../../client/zooKeeperErrors.ts";
 import { noNode } from "../../core/tree/nodeRef.ts";
@@ -32,23 +34,57 @@ export function isUnchanged(tree: Tree, { path, stat }: Znode): boolean {
   return now !== undefined && isSameStat(stat, now) && stat.pzxid === now.pzxid;
 }
 
-/** Compares a znode with a server's. The result is `unknown` if its ACL hides it from the session. */
+/**
+ * `partial`: equal as far as the session can see, but the server withholds the data or a password hash.
+ * `hidden`: the server denies access, which the observer's ACL may explain.
+ */
+export type ZnodeResult = "same" | "partial" | "hidden" | "different";
+
+/** Returns the identities that a session has on every server, as `scheme:id`. */
+export function knownIdentities({ auth = [] }: ConnectOptions): ReadonlySet<string> {
+  const digestIds = auth
+    .filter(({ scheme }) => scheme === "digest")
+    .map((entry) => Buffer.from(entry.auth))
+    // The hash of other credentials depends on the server's charset.
+    .filter((bytes) => bytes.every((byte) => byte < 0x80))
+    .map(
+      (bytes) =>
+        `digest:${bytes.toString().split(":")[0]}:${createHash("sha1").update(bytes).digest("base64")}`,
+    );
+  return new Set(["world:anyone", ...digestIds]);
+}
+
+/**
+ * Compares a znode with a server's.
+ *
+ * @param identities See `knownIdentities`. Others, such as a super user, may be valid on some servers only.
+ */
 export async function compareZnode(
   own: Znode,
   zk: ZooKeeper,
+  identities: ReadonlySet<string>,
   signal: AbortSignal,
-): Promise<"same" | "different" | "unknown"> {
+): Promise<ZnodeResult> {
   const [access, content] = await Promise.all([
     zk.getAcl(own.path, { signal }).catch(classifyError),
-    own.data === null ? ("hidden" as const) : zk.get(own.path, { signal }).catch(classifyError),
+    own.data === null ? null : zk.get(own.path, { signal }).catch(classifyError),
   ]);
   if (access === "missing" || content === "missing") return "different";
-  if (access === "hidden") return "unknown";
+  if (access === "hidden") {
+    const isGranted = own.acl.some(
+      ({ scheme, id, perms }) => /[ra]/.test(perms) && identities.has(`${scheme}:${id}`),
+    );
+    return isGranted ? "different" : "hidden";
+  }
   const isSameData =
-    content === "hidden" || own.data === null || Buffer.compare(own.data, content.data) === 0;
-  return isSameData && isSameStat(own.stat, access.stat) && isSameAcl(own.acl, access.acl)
-    ? "same"
-    : "different";
+    content === null ||
+    content === "hidden" ||
+    own.data === null ||
+    Buffer.compare(own.data, content.data) === 0;
+  if (!isSameData || !isSameStat(own.stat, access.stat) || !isSameAcl(own.acl, access.acl))
+    return "different";
+  const isMasked = access.acl.some(({ scheme, id }) => scheme === "digest" && id.endsWith(":x"));
+  return isMasked || content === "hidden" ? "partial" : "same";
 }
 
 function classifyError(error: unknown): "missing" | "hidden" {

@@ -1,8 +1,9 @@
 import { expect } from "chai";
-import { synced } from "../../ensemble/testEnsemble.ts";
+import { synced, type TestMember } from "../../ensemble/testEnsemble.ts";
 import { changeByte } from "../../support/changedByte.ts";
+import { freePorts } from "../../support/freePorts.ts";
 import { ObservedEnsemble } from "./observedEnsemble.ts";
-import type { Line } from "./observerProcess.ts";
+import { Observer, type Line } from "./observerProcess.ts";
 
 const acl = [
   { scheme: "world", id: "anyone", perms: "r" },
@@ -61,6 +62,57 @@ describe("the observer's evidence", function () {
       .to.include('zabra_observer_state{state="voters-differ"} 1')
       .and.include(`zabra_observer_outlier{server="${odd.sid}"} 1`);
     expect((await observer.stop()).code).to.equal(1);
+  });
+
+  /** Restarts a follower with one bit of its log flipped. */
+  async function corruptFollower(needle: string): Promise<TestMember> {
+    await Promise.all(setup.ensemble.members.map(synced));
+    const [odd] = await setup.ensemble.followers();
+    await odd.stop();
+    changeByte(odd.folder, "log", needle);
+    await setup.ensemble.start([odd]);
+    return odd;
+  }
+
+  it("blames the voter that exposes a znode which the other voters hide", async () => {
+    const closed = [
+      { scheme: "ip", id: "10.9.8.7", perms: "r" },
+      { scheme: "world", id: "anyone", perms: "c" },
+    ];
+    await (await setup.connect()).create("/secret", "", { acl: closed });
+    // The flipped bit is the READ permission of the second entry.
+    const odd = await corruptFollower("10.9.8.7\0\0\0\x04");
+    const observer = setup.observe();
+    const line = await observer.line((each) => "path" in each);
+    expect(line).to.deep.include({ event: "voters-differ", path: "/secret", outliers: [odd.sid] });
+    expect((await observer.stop()).code).to.equal(1);
+  });
+
+  it("blames the voter that hides a znode which the session may read", async () => {
+    await (await setup.connect()).create("/open", "", { acl: [{ ...acl[2], id: "10.9.8.7" }, acl[0]] });
+    const odd = await corruptFollower("10.9.8.7\0\0\0\x01");
+    const observer = setup.observe();
+    const line = await observer.line((each) => "path" in each || Number(each["aclsCompared"]) > 20);
+    expect(line).to.deep.include({ event: "voters-differ", path: "/open", outliers: [odd.sid] });
+  });
+
+  it("draws no conclusion from one voter while the other named voters are unreachable", async () => {
+    const odd = await corruptFollower("10.20.30.40");
+    const down = (await freePorts(2)).map((port) => `127.0.0.1:${port}`);
+    const observer = new Observer([odd.connectString, ...down].join(), setup.dataDir);
+    try {
+      await observer.line(({ state, aclsCompared }) => state === "unproven" && Number(aclsCompared) > 0);
+    } finally {
+      expect((await observer.stop()).code).to.equal(1);
+    }
+    expect(observer.lines.at(-1)).to.include({ end: "stopped" }).and.not.have.property("differ");
+  });
+
+  it("counts a znode as skipped if the voters mask a password hash in its ACL", async () => {
+    const observer = setup.observe();
+    await observer.line();
+    await observer.stop();
+    expect(observer.lines.at(-1)?.["aclsSkipped"]).to.be.above(0);
   });
 
   for (const [part, needle] of [
