@@ -20,7 +20,7 @@ import { readAssignments } from "../../src/shell/config/javaEnv.ts";
 import { loadConfig } from "../../src/shell/config/loadConfig.ts";
 import { readLogback } from "../../src/shell/config/logbackFile.ts";
 import { parseJavaProperties } from "../../src/shell/config/propertiesSyntax.ts";
-import { findScriptProperties } from "../../src/shell/config/startScripts.ts";
+import { parseScript } from "../../src/shell/config/scriptSyntax.ts";
 import { parseWhitelist } from "../../src/shell/fourLetter/wordNames.ts";
 import { patternLayout } from "../../src/shell/log/logbackPattern.ts";
 import { formatLogLine } from "../../src/shell/log/logFormat.ts";
@@ -102,8 +102,11 @@ export const TEXT_PARSERS: readonly TextParser[] = [
   },
   {
     name: "start script",
-    samples: ['echo "-Da"\nJVMFLAGS="-Dzookeeper.skipACL=yes \\\n -Djute.maxbuffer=1" # note\n'],
-    parse: findScriptProperties,
+    samples: [
+      'echo "-Da"\nJVMFLAGS="-Dzookeeper.skipACL=yes \\\n -Djute.maxbuffer=1" # note\n',
+      '[ -f a ] && . "$B"/c\nOPTS="@${D}/e $(cat f)"\n',
+    ],
+    parse: parseScript,
   },
   {
     name: "text encodings",

@@ -7,6 +7,7 @@ import { javaProperties } from "../config/javaProperties.ts";
 import type { Environment } from "../config/jvmOptionPlaces.ts";
 import type { LoadedConfig } from "../config/loadConfig.ts";
 import { readLogback, type Logback, type LogbackTarget, type Lookup } from "../config/logbackFile.ts";
+import type { Settings } from "../config/typedValues.ts";
 import { apachePattern, patternLayout } from "../log/logbackPattern.ts";
 import type { RollingFileConfig } from "../log/logFile.ts";
 import { whyUnwritable } from "../log/writableFile.ts";
@@ -56,6 +57,16 @@ export function applyLogback(loaded: LoadedConfig, environment: Environment): Lo
   };
 }
 
+/** Whether logback.xml, or a file that it includes, refers to a property. */
+export function isUsedByLogback({ file, properties, environment }: Settings, property: string): boolean {
+  // applyLogback reports any problems with these files.
+  const context = { file, properties, environment, notices: new ConfigNotices() };
+  const path = logbackPath(context);
+  const texts: string[] = [];
+  if (path !== null) readFile(context, path, texts);
+  return texts.some((text) => text.includes(`\${${property}}`) || text.includes(`\${${property}:-`));
+}
+
 /** Returns the file that logback would read, which Apache's scripts look for in the folder of zoo.cfg. */
 function logbackPath(context: Context): string | null {
   const named = context.properties.get("logback.configurationFile")?.value.replace(/^file:(\/\/(?=\/))?/, "");
@@ -79,7 +90,12 @@ function beside({ environment, file }: Context, name: string): string | undefine
     .find((path) => existsSync(path));
 }
 
-function readFile({ properties, environment, notices }: Context, path: string): Logback | null {
+/** Parses a logback.xml. Adds the text of each file that is read to `texts`. */
+function readFile(
+  { properties, environment, notices }: Context,
+  path: string,
+  texts: string[] = [],
+): Logback | null {
   // Apache's scripts make these properties of the variables.
   const ofScripts: Readonly<Record<string, string | undefined>> = {
     "zookeeper.log.dir": environment["ZOO_LOG_DIR"],
@@ -88,11 +104,17 @@ function readFile({ properties, environment, notices }: Context, path: string): 
   const lookup: Lookup = (name) =>
     properties.get(name)?.value ?? ofScripts[name] ?? javaProperties.get(name)?.() ?? environment[name];
   try {
-    return readLogback(readTextFile(path), {
+    const xml = readTextFile(path);
+    texts.push(xml);
+    return readLogback(xml, {
       lookup,
       hostName: hostname(),
       now: new Date(),
-      readFile: (named) => textOf(resolve(dirname(path), named)) ?? textOf(named),
+      readFile: (named) => {
+        const text = textOf(resolve(dirname(path), named)) ?? textOf(named);
+        if (text !== null) texts.push(text);
+        return text;
+      },
     });
   } catch (error) {
     if (!(error instanceof ZabraError)) throw error;

@@ -4,10 +4,10 @@ import type { ConfigInput } from "../config/startArguments.ts";
 import { concernsServer, splitShellWords } from "../config/jvmOptions.ts";
 import { sharedVariables, type Environment } from "../config/jvmOptionPlaces.ts";
 import type { ServerConfig } from "../config/serverConfig.ts";
-import { applyLogback } from "./applyLogback.ts";
+import { applyLogback, isUsedByLogback } from "./applyLogback.ts";
 import type { Command } from "./commandLine.ts";
 
-type ServeCommand = Extract<Command, { kind: "serve" }>;
+type ServeCommand = Extract<Command, { kind: "serve" }> & Pick<ConfigInput, "isReadOnly">;
 
 /** Rejects with the ZabraError that a start would end with. */
 type Check = (config: ServerConfig) => Promise<unknown>;
@@ -21,7 +21,7 @@ const checkLater: Check = async (config) => (await import("./checkStart.ts")).ch
  * the start fail, they are ignored.
  */
 export async function loadCommandConfig(
-  { positional, options, defines }: ServeCommand,
+  { positional, options, defines, isReadOnly }: ServeCommand,
   env: Environment = process.env,
   check: Check = checkLater,
 ): Promise<LoadedConfig> {
@@ -31,6 +31,8 @@ export async function loadCommandConfig(
     overrides: { port: options.port, host: options.host, dataDir: options.dataDir, memory: options.memory },
     defines,
     env,
+    isReadOnly,
+    isUsedByCaller: isUsedByLogback,
   };
   const shared = sharedVariables(input.file).filter((name) => env[name]?.includes("-D") === true);
   return shared.length === 0 ? loadWithLogback(input) : loadWithoutHarm(input, shared, check);

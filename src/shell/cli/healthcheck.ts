@@ -46,7 +46,13 @@ export async function runHealthcheck(
 ): Promise<ExitCode> {
   try {
     const { positional, defines } = command;
-    const { config } = await loadCommandConfig({ kind: "serve", positional, options: {}, defines });
+    const { config } = await loadCommandConfig({
+      kind: "serve",
+      positional,
+      options: {},
+      defines,
+      isReadOnly: true,
+    });
     const { isWell, text } = await judge(command, config);
     (isWell ? out : errors).write(`${text}\n`);
     return isWell ? ExitCode.EXECUTION_FINISHED : ExitCode.UNEXPECTED_ERROR;

@@ -39,7 +39,9 @@ export async function serve(typed: ServeCommand, loadServer: () => Promise<Serve
   let log: ProgramLogOptions;
   const { checkConfig, printConfig, compare } = command.options;
   try {
-    loaded = await loadCommandConfig(command);
+    // The scripts use --print-config to find a server that is already running.
+    const isReadOnly = printConfig === true && checkConfig !== true && compare === undefined;
+    loaded = await loadCommandConfig({ ...command, isReadOnly });
     checkWriteAccess(loaded.config);
     // That a start begins with an empty tree is no remark on the configuration.
     const folders = checkLastingFolders(loaded.config).filter(
@@ -52,7 +54,7 @@ export async function serve(typed: ServeCommand, loadServer: () => Promise<Serve
       file: loaded.config.log.file,
     };
     if (log.file) checkWritable("log.file", log.file.path);
-    if (printConfig !== true && loaded.config.source.file !== null) {
+    if (!isReadOnly && loaded.config.source.file !== null) {
       const { checkStartScripts } = await import("../config/startScripts.ts");
       loaded = { ...loaded, notices: [...loaded.notices, ...checkStartScripts(loaded, process.env)] };
     }

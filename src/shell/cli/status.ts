@@ -26,7 +26,13 @@ export async function runStatus(
 ): Promise<ExitCode> {
   let place = "";
   try {
-    const { config } = await loadCommandConfig({ kind: "serve", positional: [file], options: {}, defines });
+    const { config } = await loadCommandConfig({
+      kind: "serve",
+      positional: [file],
+      options: {},
+      defines,
+      isReadOnly: true,
+    });
     const address = clientAddressOf(config);
     if (address === null)
       throw new ZabraError(`${file}: the server has no port for clients to ask`, "", { code: "FAILED" });

@@ -44,6 +44,13 @@ const SCHEME_BY_CLASS: ReadonlyMap<string, AuthProviderScheme> = new Map([
   ["KeyAuthenticationProvider", "key"],
 ]);
 
+/** Returns the scheme of a provider class, or undefined if Zabra does not implement the class. */
+export function findProviderScheme(className: string): AuthProviderScheme | undefined {
+  return className.startsWith(AUTH_PACKAGE)
+    ? SCHEME_BY_CLASS.get(className.slice(AUTH_PACKAGE.length))
+    : undefined;
+}
+
 /** Ports on which clients may show a certificate, which adds the scheme x509. */
 export interface CertificatePorts {
   readonly secureClientPort: boolean;
@@ -96,14 +103,11 @@ function providerSchemes(settings: Settings, secure: boolean): Set<AuthProviderS
   for (const [property, { value }] of settings.properties) {
     if (!property.startsWith(prefix)) continue;
     const name = property.slice("zookeeper.".length);
-    const scheme = value.startsWith(AUTH_PACKAGE)
-      ? SCHEME_BY_CLASS.get(value.slice(AUTH_PACKAGE.length))
-      : undefined;
+    const scheme = findProviderScheme(value);
     if (scheme === undefined) {
       const known = [...SCHEME_BY_CLASS.keys()].join(", ");
       settings.notices.warn(
-        `${describe(name, settings.find(name))}: no such provider here, so that nobody can log in by its ` +
-          "scheme",
+        `${describe(name, settings.find(name))}: no such provider here, so its logins and access rules do not apply`,
         `known in ${AUTH_PACKAGE}: ${known}`,
       );
       continue;

@@ -1,5 +1,6 @@
 import { resolve } from "node:path";
 import { Notice } from "../../core/zabraError.ts";
+import { findProviderScheme } from "./authConfig.ts";
 import { findKey, isForeignKey, propertyName, type KeySpec } from "./findKey.ts";
 import { javaSecurityAdvice } from "./javaSecurity.ts";
 import { concernsServer } from "./jvmOptions.ts";
@@ -13,6 +14,11 @@ const HARMLESS =
   /^(jvm\.pause\.|log\.|snap(Count|SizeLimitInKb|shotSizeFactor|shot\.compression)|preAllocSize|commitLogCount|(fsync|request)\.warning|leader\.ackLogging|metricsProvider\.exportJvmInfo|(clientT|t)cpKeepAlive)/;
 /** JVM security properties that restrict nothing, or that ZooKeeper sets for itself. */
 const HARMLESS_JVM = /debug$|^java\.security\.egd$|^jdk\.tls\.rejectClientInitiatedRenegotiation$/i;
+/** Settings that load a class, and ZooKeeper's own classes for them. Zabra's startup checks cover the rest. */
+const BUILT_IN_CLASSES: ReadonlyMap<string, RegExp> = new Map([
+  ["zookeeper.serverCnxnFactory", /^(org\.apache\.zookeeper\.server\.)?(NIO|Netty)ServerCnxnFactory$/],
+  ["zookeeper.watchManagerName", /^(org\.apache\.zookeeper\.server\.watch\.)?WatchManager(Optimized)?$/],
+]);
 const megabyte = 1024 * 1024;
 /** The heap that Apache's zkEnv.sh sets unless told otherwise. */
 const defaultHeapBytes = 1000 * megabyte;
@@ -36,6 +42,8 @@ export function compareSettings(apache: ApacheServer, zabra: LoadedConfig): Comp
   const differences = [
     ...[...names].map((name) => compareSetting(name, apache, zabra)),
     ...[...apache.settings.properties].map(([name, found]) => checkUnsupported(name, found, zabra)),
+    ...[...apache.settings.properties].map(([name, found]) => checkPlugin(name, found)),
+    ...[...apache.jaasProperties].map(([name, value]) => compareJaasProperty(name, value, zabra)),
     ...apache.jvmOptions.map(checkAgent),
     compareHeap(apache.heapBytes, zabra.config.memoryLimit?.bytes ?? null),
   ];
@@ -117,6 +125,35 @@ function checkUnsupported(property: string, found: OriginatedValue, zabra: Loade
     return null;
   const isImportant = isSecuritySetting(name) || /max|limit|quota|throttl/i.test(name);
   return new Notice(isImportant ? "error" : "warn", reason, remove);
+}
+
+/** Reports a Java class that Zabra does not implement, even if both sides name it. */
+function checkPlugin(property: string, { value, origin }: OriginatedValue): Notice | null {
+  const isPlugin = property.startsWith("zookeeper.authProvider.")
+    ? findProviderScheme(value) === undefined
+    : BUILT_IN_CLASSES.get(property)?.test(value) === false;
+  if (!isPlugin || value === "") return null;
+  return new Notice(
+    "error",
+    `Apache ZooKeeper runs with the plug-in ${value} (${origin}), which Zabra cannot load`,
+    "remove the setting from both and restart Apache ZooKeeper if you do not need the plug-in",
+  );
+}
+
+/** Compares a property that the JAAS file refers to. Its value is omitted, as it may be a password. */
+function compareJaasProperty(
+  property: string,
+  theirs: string | undefined,
+  zabra: LoadedConfig,
+): Notice | null {
+  if (concernsServer(property) || theirs === zabra.config.sasl.properties.get(property)) return null;
+  return new Notice(
+    "error",
+    `${property} differs, and the JAAS configuration refers to it`,
+    theirs === REDACTED
+      ? "the AdminServer hides the value; write it into the JAAS file"
+      : `set -D${property} to Apache ZooKeeper's value in SERVER_JVMFLAGS in java.env`,
+  );
 }
 
 function checkAgent(option: string): Notice | null {

@@ -68,7 +68,7 @@ function load(input: ConfigInput, notices: ConfigNotices): LoadedConfig {
   applyEntries(settings, [...written.entries, ...overrides]);
   for (const warning of written.warnings) notices.warn(...warning);
   judgeValues(settings, written);
-  checkUnknownNames(settings);
+  checkUnknownNames(settings, input);
   checkKeyClasses(settings);
   // Some of them make the start fail, for a reason that does not name the unit.
   warnUnlikelyNumbers(settings);

@@ -1,10 +1,11 @@
-import { readdirSync, readFileSync, readlinkSync, statSync } from "node:fs";
-import { resolve } from "node:path";
+import { lstatSync, readdirSync, readFileSync, readlinkSync, statSync } from "node:fs";
+import { dirname, isAbsolute, join, resolve } from "node:path";
 import { errorCode, errorText } from "../../core/thrown.ts";
 import { Notice, ZabraError } from "../../core/zabraError.ts";
 import { expandArgumentFiles, parseArgumentFile } from "./argumentFiles.ts";
 import { ConfigNotices } from "./configNotices.ts";
 import { findKey, knownKey, propertyName } from "./findKey.ts";
+import { javaProperties } from "./javaProperties.ts";
 import { collectSystemProperties, javaHeapLimit, type FlagWords } from "./jvmOptions.ts";
 import { parseJavaProperties } from "./propertiesSyntax.ts";
 import { argumentEntries } from "./startArguments.ts";
@@ -17,6 +18,8 @@ export interface ApacheServer {
   readonly workingDirectory: string;
   readonly jvmOptions: readonly string[];
   readonly heapBytes: number | null;
+  /** Properties that the JAAS file or its path refers to. Some are secret. */
+  readonly jaasProperties: ReadonlyMap<string, string | undefined>;
   /** What the settings were read from. */
   readonly sources: readonly string[];
   /** Gaps in the evidence. With an error among them, the settings may not be the ones in use. */
@@ -37,6 +40,8 @@ const DEFAULTS_OF_3_10 = {
   "ssl.quorum.allowReverseDnsLookup": "false",
 };
 const adminTimeoutMs = 5000;
+/** The number of symbolic links that Linux follows in one path. */
+const linksMax = 40;
 /** USER_HZ, the unit of times in /proc on every Linux architecture that Node supports. */
 const ticksPerSecond = 100;
 
@@ -78,13 +83,13 @@ export async function inspectApache(pid: string): Promise<ApacheServer> {
   )
     sources.push("AdminServer");
   if (is310) applyDefaultsOf310(settings);
-  const jaasFile = settings.nonEmpty("java.security.auth.login.config");
-  if (jaasFile !== undefined) jvm.readStartupFile(stripPathPrefix(jaasFile));
+  const jaasProperties = readJaasProperties(jvm, settings);
   return {
     settings,
     workingDirectory: jvm.workingDirectory,
     jvmOptions: places.flatMap(({ words }) => words),
     heapBytes: javaHeapLimit(places, unused)?.bytes ?? null,
+    jaasProperties,
     sources,
     notices: jvm.notices.all(),
   };
@@ -93,6 +98,21 @@ export async function inspectApache(pid: string): Promise<ApacheServer> {
 /** Removes the prefixes that Java allows before the path of a JAAS file. */
 export function stripPathPrefix(value: string): string {
   return value.replace(/^=?(file:(\/\/)?)?/, "");
+}
+
+function readJaasProperties(jvm: JvmProcess, settings: Settings): Map<string, string | undefined> {
+  const used = new Map<string, string | undefined>();
+  const expand = (text: string): string =>
+    text.replace(/\$\{([^${}]+)\}/g, (reference, name: string) => {
+      if (name === "/") return name;
+      // The comparison runs as the JVM's user, so the other built-in properties are those of this process.
+      const builtIn = name === "user.dir" ? jvm.workingDirectory : javaProperties.get(name)?.();
+      used.set(name, settings.properties.get(name)?.value ?? builtIn);
+      return used.get(name) ?? reference;
+    });
+  const file = settings.nonEmpty("java.security.auth.login.config");
+  if (file !== undefined) expand(jvm.readStartupFile(stripPathPrefix(expand(file))));
+  return used;
 }
 
 function applyDefaultsOf310(settings: Settings): void {
@@ -205,12 +225,14 @@ class JvmProcess {
   /** Reads a file that the JVM read at startup. Records an error if its content may have been different. */
   readStartupFile(name: string, encoding: BufferEncoding = "utf8"): string {
     const file = resolve(this.workingDirectory, name);
-    const path = `/proc/${this.#pid}/root${file}`;
     const advice = "restart Apache ZooKeeper and compare again";
     try {
-      // Unlike the modification time, the change time also reveals a file that was moved into place.
-      if (!(statSync(path).ctimeMs <= this.#startedMs))
-        this.notices.error(`${file} changed after the JVM started, so the values in use are unknown`, advice);
+      const path = this.#follow(isAbsolute(name) ? name : `${this.workingDirectory}/${name}`, (changed) =>
+        this.notices.error(
+          `${changed} changed after the JVM started, so the values in use are unknown`,
+          advice,
+        ),
+      );
       this.files.push(file);
       return readFileSync(path, encoding);
     } catch (error) {
@@ -219,6 +241,34 @@ class JvmProcess {
         `restore the file, ${advice}`,
       );
     }
+  }
+
+  /**
+   * Resolves a path as the process would, and returns its location in /proc. Reports the file, and each
+   * symbolic link or directory on the way, if it was changed or replaced after the start.
+   */
+  #follow(path: string, onChanged: (path: string) => void): string {
+    const root = `/proc/${this.#pid}/root`;
+    const names = path.split("/");
+    let current = "/";
+    let linkCount = 0;
+    for (let name = names.shift(); name !== undefined; name = names.shift()) {
+      current = join(current, name);
+      if (/^\.{0,2}$/.test(name)) continue;
+      const stats = lstatSync(root + current);
+      // A new entry sets both times of a directory. Moving the directory sets its change time only.
+      const isEntryChange =
+        stats.isDirectory() &&
+        (stats.ctimeMs <= stats.mtimeMs || statSync(root + dirname(current)).mtimeMs <= this.#startedMs);
+      // Unlike the modification time, the change time also reveals a file that was moved into place.
+      if (!(stats.ctimeMs <= this.#startedMs) && !isEntryChange) onChanged(current);
+      if (!stats.isSymbolicLink()) continue;
+      if (++linkCount > linksMax) throw Object.assign(new Error("too many links"), { code: "ELOOP" });
+      const target = readlinkSync(root + current);
+      names.unshift(...target.split("/"));
+      current = isAbsolute(target) ? "/" : dirname(current);
+    }
+    return root + current;
   }
 
   #read(name: string): string {

@@ -1,6 +1,7 @@
 import type { ConfigEntry } from "./applyKeys.ts";
 import { ZabraError, type Words } from "../../core/zabraError.ts";
 import type { Environment } from "./correctedValue.ts";
+import type { Settings } from "./typedValues.ts";
 import { readPropertiesFile } from "./zooCfg.ts";
 
 /** Sources of a configuration. All are optional; without any, the friendly defaults apply. */
@@ -21,6 +22,10 @@ export interface ConfigInput {
   readonly env?: Readonly<Record<string, string | undefined>> | undefined;
   /** Number of a member without folders, which has no file myid. Only a test server (src/testing) has one. */
   readonly member?: bigint | undefined;
+  /** True if no server is started, so that an unknown security setting only causes a warning. */
+  readonly isReadOnly?: boolean | undefined;
+  /** Whether a file that the caller reads, such as logback.xml, refers to a property. */
+  readonly isUsedByCaller?: (settings: Settings, property: string) => boolean;
 }
 
 /** The options `--port`, `--host`, `--data-dir` and `--memory`, or their equivalents in `startServer`. */

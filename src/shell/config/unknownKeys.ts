@@ -5,23 +5,29 @@ import { isUsedByJaas } from "./jaasFile.ts";
 import { javaSecurityAdvice } from "./javaSecurity.ts";
 import { isSecuritySetting } from "./securitySettings.ts";
 import { misspeltName, similarName } from "./similarName.ts";
+import type { ConfigInput } from "./startArguments.ts";
 import type { OriginatedValue, Settings } from "./typedValues.ts";
 
 /**
  * Reports names that nothing reads, such as a misspelt key or a key in the wrong place. Throws
  * {@link ZabraError} if such a name concerns security, and warns otherwise.
  */
-export function checkUnknownNames(settings: Settings): void {
+export function checkUnknownNames(settings: Settings, input: ConfigInput): void {
   const unsafe: string[] = [];
   const report = (name: string, { value, origin }: OriginatedValue, complaint: string): void => {
-    if (isUnsafeToIgnore(settings, name, value)) unsafe.push(`${origin}: ${complaint}`);
+    if (input.isReadOnly !== true && isUnsafeToIgnore(settings, name, value))
+      unsafe.push(`${origin}: ${complaint}`);
     else settings.notices.warn(`${origin}: ${complaint}`);
   };
   for (const [name, found] of settings.byName)
     if (findKey(name) === undefined) report(name, found, `nothing reads ${name}${hintFor(name)}`);
   for (const [property, found] of settings.properties) {
     const complaint = unknownNameComplaint(settings, property, found.value);
-    if (complaint !== null && !isUsedByJaas(settings, property))
+    if (
+      complaint !== null &&
+      !isUsedByJaas(settings, property) &&
+      input.isUsedByCaller?.(settings, property) !== true
+    )
       report(property.replace(/^(zookeeper\.){1,2}/, ""), found, complaint);
   }
   // DIFFERS: Apache ignores unknown settings, which leaves a server less protected than its operator thinks.

@@ -131,6 +131,19 @@ interface Outcome {
     });
   });
 
+  it("check on a server whose configuration has an unknown security setting, but start none", async () => {
+    const lines = `dataDir=${folder}\nclientPort=${await freePort()}\nadmin.enableServer=false\nssl.future=a\n`;
+    const file = join(folder, "conf", "zoo.cfg");
+    writeFileSync(file, lines);
+    const zabra = (...words: string[]): { status: number | null; stderr: string } =>
+      spawnSync(process.execPath, [built, ...words, file], { env: {}, encoding: "utf8" });
+    expect(zabra("status").stderr).to.include("no answer from 127.0.0.1");
+    expect(zabra("healthcheck").stderr).to.include("does not answer");
+    expect(zabra("--print-config").status).to.equal(0);
+    expect(zabra("--print-config", "--check-config").stderr).to.include("security setting would be ignored");
+    expect(zabra().stderr).to.include("security setting would be ignored");
+  });
+
   it("tell of words that do not count, and where options belong", () => {
     program('echo "$*"');
     const { stdout, stderr } = run("zkServer.sh start-foreground zoo.cfg --port 5");

@@ -1,6 +1,6 @@
 import { execFile, spawn, type ChildProcess } from "node:child_process";
 import { once } from "node:events";
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { mkdirSync, mkdtempSync, renameSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { createServer, type Server } from "node:http";
 import type { AddressInfo } from "node:net";
 import { tmpdir } from "node:os";
@@ -112,11 +112,68 @@ const MAIN = "org.apache.zookeeper.server.quorum.QuorumPeerMain";
     ["-Xmx1000m", "", /^warn: the memory limit differs/],
     ["-Dzookeeper.snapCount=5", "", /^warn: snapCount differs/],
     ["-Dzookeeper.log.dir=/a", "", /^$/],
+    ["-Dzookeeper.audit.logger=INFO", "", /^warn: [^\n]*$/],
   ];
   for (const [theirs, ours, expected] of cases)
     it(`judges "${theirs}" against "${ours}"`, async () => {
       expect(await compare(await start([theirs]), ours)).to.match(expected);
     });
+
+  for (const [line, expected] of [
+    ["authProvider.1=com.example.DigestAuthenticationProvider", /^error: .* Zabra cannot load/],
+    ["serverCnxnFactory=com.example.Filter", /^error: .* Zabra cannot load/],
+    ["watchManagerName=com.example.Watches", /^error: .* Zabra cannot load/],
+    ["authProvider.1=org.apache.zookeeper.server.auth.SASLAuthenticationProvider", /^$/],
+    ["serverCnxnFactory=org.apache.zookeeper.server.NettyServerCnxnFactory", /^$/],
+  ] as const)
+    it(`checks that Zabra implements a class that both sides name: ${line}`, async () => {
+      configure(line);
+      expect(await compare(await start([]))).to.match(expected);
+    });
+
+  it("compares the properties that the JAAS file and its path refer to, as secrets", async () => {
+    const jaas = 'Server { org.apache.zookeeper.server.auth.DigestLoginModule required user_a="${pw}"; };';
+    writeFileSync(join(directory, "a.conf"), jaas);
+    writeFileSync(join(directory, "b.conf"), jaas);
+    const path = `-Djava.security.auth.login.config=${directory}/\${stage}.conf`;
+    const pid = await start([path, "-Dstage=a", "-Dpw=hunter2"]);
+    expect(await compare(pid, `${path} -Dstage=a -Dpw=hunter2`)).to.equal("");
+    expect(await compare(pid, `${path} -Dstage=b -Dpw=hunter2`)).to.match(/^error: stage differs/);
+    expect(await compare(pid, `${path} -Dstage=a -Dpw=hunter3`))
+      .to.match(/^error: pw differs/)
+      .and.not.include("hunter");
+  });
+
+  it("fails if a link or directory on the way to a file has been replaced since the start", async () => {
+    const at = (name: string): string => join(directory, name);
+    mkdirSync(at("release/conf"), { recursive: true });
+    mkdirSync(at("release/other"));
+    configure("", "release/conf/zoo.cfg");
+    configure("", "release/other/zoo.cfg");
+    symlinkSync(at("release"), at("current"));
+    symlinkSync("current/conf/../conf/zoo.cfg", at("link.cfg"));
+    file = at("link.cfg");
+    const pid = await start([]);
+    expect(await compare(pid)).to.equal("");
+    async function repeatUntilReported(name: string, change: () => void): Promise<void> {
+      // The start time of a process is known to a second.
+      do change();
+      while (!(await compare(pid)).includes(`/${name} changed after the JVM started`));
+    }
+    await repeatUntilReported("conf", () => {
+      renameSync(at("release/conf"), at("release/old"));
+      renameSync(at("release/other"), at("release/conf"));
+      renameSync(at("release/old"), at("release/other"));
+    });
+    for (const [name, target] of [
+      ["current", "release"],
+      ["link.cfg", "release/other/zoo.cfg"],
+    ]) {
+      rmSync(at(name));
+      symlinkSync(target, at(name));
+      expect(await compare(pid)).to.include(`/${name} changed after the JVM started`);
+    }
+  });
 
   it("compares the zoo.cfg that Apache was started with, as Apache reads it", async () => {
     configure("maxClientCnxns=7\njute.maxbuffer=5000000");

@@ -2,6 +2,7 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { expect } from "chai";
+import { loadCommandConfig } from "../../../../src/shell/cli/commandConfig.ts";
 import { parseArgumentFile } from "../../../../src/shell/config/argumentFiles.ts";
 import { loadConfig, type LoadedConfig } from "../../../../src/shell/config/loadConfig.ts";
 import { checkStartScripts } from "../../../../src/shell/config/startScripts.ts";
@@ -38,6 +39,7 @@ describe("settings that a migration could lose", () => {
       "sslquorum=true",
       "secrueClientPort=2281",
       "defaultAcl=creator",
+      "audit.log.enable=true",
     ])
       it(`stops the start if it concerns security: ${line}`, () => {
         expect(() => load(line))
@@ -68,10 +70,25 @@ describe("settings that a migration could lose", () => {
       "zookeeper.ssl.clientAuth=want\nssl.clientAuth=want",
       "quorum.auth.learner.loginContext=QuorumLearner",
       "requireClientAuthScheme=sasl",
+      "audit.log.dir=/a",
+      "security.logger=INFO",
     ])
       it(`gives a warning if ignoring it removes no protection: ${JSON.stringify(line)}`, () => {
         expect(load(line).warnings.join()).to.include("zoo.cfg line 3");
       });
+
+    it("is accepted if logback.xml or a file that it includes refers to it", async () => {
+      load("");
+      write("conf/logback.xml", '<configuration><include file="${zookeeper.audit.config}"/></configuration>');
+      write(
+        "conf/more.xml",
+        '<included><appender name="A"><a>${zookeeper.audit.tag:-x}</a></appender></included>',
+      );
+      const positional = [join(directory, "conf/zoo.cfg")];
+      const defines = ["-Dzookeeper.audit.config=more.xml", "-Dzookeeper.audit.tag=a"];
+      const { warnings } = await loadCommandConfig({ kind: "serve", positional, options: {}, defines }, {});
+      expect(warnings).to.deep.equal([]);
+    });
 
     it("gives a warning in a variable that other Java programs read too", () => {
       const { warnings } = load("", {
@@ -118,6 +135,45 @@ describe("settings that a migration could lose", () => {
     it("gives a warning otherwise", () => {
       write("bin/zkServer.sh", "java -Djute.maxbuffer=5000000\n");
       expect(check()).to.match(/zkServer\.sh line 1: .* lose -Djute\.maxbuffer; set/);
+    });
+
+    const auth = "-Dzookeeper.enforce.auth.enabled=true";
+    const lost = /lose -Dzookeeper\.enforce\.auth\.enabled; set/;
+
+    for (const line of [
+      '. "$ZOOBINDIR/../conf/extra"',
+      'F="${ZOOCFGDIR}/extra"\n[ -f "$F" ] && source "$F"',
+      'if true; then . "$ZOOCFGDIR"/nested; fi',
+      'JVMFLAGS="$JVMFLAGS @$ZOOCFGDIR/extra"',
+      "java -XX:VMOptionsFile=$ZOOCFGDIR/extra",
+      'JVMFLAGS="$(cat "$ZOOCFGDIR/extra")"',
+      'JVMFLAGS="$JVMFLAGS ${ZK_AUTH}"',
+    ])
+      it(`is found behind ${JSON.stringify(line)}`, () => {
+        write("conf/extra", auth);
+        write("conf/nested", ". $ZOOCFGDIR/nested\n. $ZOOCFGDIR/extra");
+        write("conf/java.env", `ZK_AUTH="${auth}"\nZK_AUTH="$ZK_AUTH -Da"`);
+        write("bin-apache/zkServer.sh", line);
+        expect(check).to.throw(lost);
+        expect(check("enforce.auth.enabled=false")).to.equal("");
+      });
+
+    it("is found in an environment variable only if the script uses the variable", () => {
+      const checkWithVariable = (): unknown => checkStartScripts(load(""), { AUTH: auth });
+      expect(checkWithVariable()).to.deep.equal([]);
+      write("bin-apache/zkServer.sh", "java $AUTH");
+      expect(checkWithVariable).to.throw(lost);
+    });
+
+    it("is found in a variable that zkEnv.sh has set, unless it is for clients", () => {
+      const env = { ZABRA_ZKENV: write("bin/zkEnv.sh", `ZK_AUTH="${auth}"`), ZK_AUTH: auth };
+      expect(() => checkStartScripts(load(""), env)).to.throw(lost);
+      expect(checkStartScripts(load(""), { ...env, CLIENT_JVMFLAGS: auth })).to.deep.equal([]);
+    });
+
+    it("gives a warning for a file that cannot be located", () => {
+      write("bin/zkServer.sh", '. "$ZOOBINDIR"/zkEnv.sh\n"${CMD[@]}" "$@"\n. "$(site)/extra"');
+      expect(check()).to.match(/^[^,]*zkServer\.sh line 3: .* cannot be checked for JVM options/);
     });
 
     it("is ignored in comments, help texts and client options", () => {
