@@ -14,7 +14,7 @@ const HARMLESS =
   /^(jvm\.pause\.|log\.|snap(Count|SizeLimitInKb|shotSizeFactor|shot\.compression)|preAllocSize|commitLogCount|(fsync|request)\.warning|leader\.ackLogging|metricsProvider\.exportJvmInfo|(clientT|t)cpKeepAlive)/;
 /** JVM security properties that restrict nothing, or that ZooKeeper sets for itself. */
 const HARMLESS_JVM = /debug$|^java\.security\.egd$|^jdk\.tls\.rejectClientInitiatedRenegotiation$/i;
-/** Settings that load a class, and ZooKeeper's own classes for them. Zabra's startup checks cover the rest. */
+/** Settings that load a class, and ZooKeeper's own classes for them. Startup checks cover the rest. */
 const BUILT_IN_CLASSES: ReadonlyMap<string, RegExp> = new Map([
   ["zookeeper.serverCnxnFactory", /^(org\.apache\.zookeeper\.server\.)?(NIO|Netty)ServerCnxnFactory$/],
   ["zookeeper.watchManagerName", /^(org\.apache\.zookeeper\.server\.watch\.)?WatchManager(Optimized)?$/],
