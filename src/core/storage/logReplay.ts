@@ -1,4 +1,4 @@
-import { counterOf, formatHex } from "../../../protocol/longs.ts";
+import { formatHex } from "../../../protocol/longs.ts";
 import type { RecoveryEvents, TxnSink } from "./storageInterfaces.ts";
 import { datasync, datasyncMeanwhile } from "./awaitDatasync.ts";
 import type { FileHandle, FileSystem } from "./fileSystem.ts";
@@ -48,11 +48,8 @@ export async function replayLogs(
     let scan: LogScan;
     try {
       const previousZxid = await readPreviousZxid(file, log);
-      if (previousZxid !== null && previousZxid > order.last) {
-        // The start of an epoch names a snapshot and is no transaction, so only digests show a gap before it.
-        if (counterOf(previousZxid) !== 0) throw missingBeforeLog(path, log, previousZxid, order.last);
-        sink.onPossibleGap?.();
-      }
+      if (previousZxid !== null && previousZxid > order.last)
+        throw missingBeforeLog(path, log, previousZxid, order.last);
       if (isAfterTornLog && previousZxid === null && log.zxid > order.last + 1n) sink.onPossibleGap?.();
       scan = await readLog(file, juteLengthMax, (bytes, start, end, offset) => {
         if (order.isNew(bytes, start, end, path, offset)) sink.txn(bytes, start, end);

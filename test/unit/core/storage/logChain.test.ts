@@ -139,7 +139,7 @@ describe("a log before an epoch boundary", () => {
     expect([...outcomes]).to.deep.equal(["complete"]);
   });
 
-  it("is left to the digests if the next log follows a snapshot of the start of an epoch", async () => {
+  it("is reported as a gap if the next log follows a lost snapshot of the start of an epoch", async () => {
     const disk = await writeThreeEpochs();
     const field = previousZxidForHeader(zxidOf(2, 0), zxidOf(3, 1));
     await disk.remove(olderLog);
@@ -147,7 +147,7 @@ describe("a log before an epoch boundary", () => {
       new DataView(bytes.buffer).setBigInt64(8, field);
       return bytes;
     });
-    expect(await recover(disk)).to.equal("possible gap");
+    expect(await recover(disk)).to.equal("GAP");
   });
 
   it("may have a torn record after its last transaction", async () => {
