@@ -22,7 +22,7 @@ const elsewhere: readonly (readonly [RegExp, string])[] = [
   [/^npm run binary|^\.\/dist\/zabra-/, "one file: compat:binary"],
   [/^zabra zoo\.cfg$/, "a server in the foreground: the server of this check"],
   [/^(docker|kubectl|systemctl|useradd|cp|install|ln|mkdir) |zk\w+\.sh/, "deployment: compat:deploy"],
-  [/ --compare "/, "needs Apache ZooKeeper: compat/ensemble/compareSettings.ts"],
+  [/ --compare ["<]/, "needs Apache ZooKeeper: compat/ensemble/compareSettings.ts"],
   [/^iostat /, "another program"],
   [/^zabra (backup|restore|export) /, "compat/backup/check.ts"],
   [/--cert own\.pem/, "TLS: compat/admin/compare.ts"],

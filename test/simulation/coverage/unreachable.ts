@@ -25,6 +25,7 @@ export const unreachable: Readonly<Record<string, Readonly<Record<string, readon
     "zab/leader/leader.ts": ["proposalStats"],
     "zab/observers/sessionPlaces.ts": ["size"],
   },
+  "Only the offline commands call it": { "storage/tailDamage.ts": ["judgeTailStrictly"] },
   "Only a standalone server or `zabra observe` uses it, and the simulator runs members of an ensemble": {
     "peer/storedConfigs.ts": ["replace"],
     "storage/memoryStorage.ts": [
