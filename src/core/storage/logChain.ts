@@ -19,7 +19,9 @@ const epochDistanceMax = 0xffff;
  * DIFFERS: Apache writes 0 into this field and never checks it.
  */
 export function previousZxidForHeader(lastZxid: bigint, firstZxid: bigint): bigint {
-  const startsEpoch = lastZxid > 0n && lastZxid + 1n < firstZxid && counterOf(firstZxid) <= 1;
+  // A snapshot that is named after the start of an epoch hides the end of the previous one, too.
+  const isConsecutive = lastZxid + 1n >= firstZxid && counterOf(lastZxid) !== 0;
+  const startsEpoch = lastZxid > 0n && lastZxid < firstZxid && !isConsecutive && counterOf(firstZxid) <= 1;
   const distance = epochOf(firstZxid) - epochOf(lastZxid);
   return startsEpoch && distance <= epochDistanceMax ? encodeField(distance, counterOf(lastZxid)) : 0n;
 }

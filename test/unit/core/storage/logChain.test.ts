@@ -139,16 +139,17 @@ describe("a log before an epoch boundary", () => {
     expect([...outcomes]).to.deep.equal(["complete"]);
   });
 
-  it("is reported as a gap if the next log follows a lost snapshot of the start of an epoch", async () => {
-    const disk = await writeThreeEpochs();
-    const field = previousZxidForHeader(zxidOf(2, 0), zxidOf(3, 1));
-    await disk.remove(olderLog);
-    await edit(disk, newestLog, (bytes) => {
-      new DataView(bytes.buffer).setBigInt64(8, field);
-      return bytes;
+  for (const epoch of [2, 3])
+    it(`is reported as a gap if the next log follows a lost snapshot of the start of epoch ${epoch}`, async () => {
+      const disk = await writeThreeEpochs();
+      const field = previousZxidForHeader(zxidOf(epoch, 0), zxidOf(3, 1));
+      await disk.remove(olderLog);
+      await edit(disk, newestLog, (bytes) => {
+        new DataView(bytes.buffer).setBigInt64(8, field);
+        return bytes;
+      });
+      expect(await recover(disk)).to.equal("GAP");
     });
-    expect(await recover(disk)).to.equal("GAP");
-  });
 
   it("may have a torn record after its last transaction", async () => {
     const disk = await writeThreeEpochs();
