@@ -54,11 +54,11 @@ export class Gate {
       this.#source.guest?.isPublicCommand(command.names[0]) === false;
     const usesLogin = "usesLogin" in command && command.usesLogin === true;
     const changes = command.changes === true;
-    const pageRefusal = needsLogin || usesLogin || changes ? this.#pageRefusal(exchange) : null;
-    if (!needsLogin && !usesLogin && pageRefusal === null) return { caller, login: null, refusal: null };
-    const login = await this.#login(exchange, caller, pageRefusal);
+    const pageError = needsLogin || usesLogin || changes ? this.#pageError(exchange) : null;
+    if (!needsLogin && !usesLogin && pageError === null) return { caller, login: null, refusal: null };
+    const login = await this.#login(exchange, caller, pageError);
     if (!("status" in login)) return { caller, login, refusal: null };
-    return { caller, login: null, refusal: needsLogin ? login : changes ? pageRefusal : null };
+    return { caller, login: null, refusal: needsLogin ? login : changes ? pageError : null };
   }
 
   /**
@@ -77,24 +77,20 @@ export class Gate {
     return "status" in login ? login : null;
   }
 
-  async #login(
-    exchange: LoginRequest,
-    caller: Caller,
-    pageRefusal: Refusal | null,
-  ): Promise<Login | Refusal> {
+  async #login(exchange: LoginRequest, caller: Caller, pageError: Refusal | null): Promise<Login | Refusal> {
     const { clock } = this.#source;
     const { authorization } = exchange.request.headers;
     const credentials = authorization === undefined ? undefined : credentialsIn(authorization);
     const { name } = caller;
     if (credentials?.scheme !== "digest" || credentials.data === null) {
-      const login = this.#judged(credentials, exchange, caller, pageRefusal);
+      const login = this.#judged(credentials, exchange, caller, pageError);
       // The header may also hold a login at a proxy, which is no concern of this server.
       if ("status" in login && credentials !== undefined && credentials !== null) this.#lines.add(name);
       return login;
     }
     const isInTurn = await this.#pace.turn(name, clock.monotonicMs);
     clock.enter();
-    const login = isInTurn ? this.#judged(credentials, exchange, caller, pageRefusal) : tooManyWrong;
+    const login = isInTurn ? this.#judged(credentials, exchange, caller, pageError) : tooManyWrong;
     const isRefused = "status" in login;
     if (isRefused || login.isWrongSuper) this.#lines.add(name);
     // Where the ACL lets everybody in, the answer to a wrong password tells nothing. Nobody has to wait then.
@@ -108,7 +104,7 @@ export class Gate {
     credentials: Credentials | null | undefined,
     { identities }: LoginRequest,
     { address, isLocal, isOverLoopback }: Caller,
-    pageRefusal: Refusal | null,
+    pageError: Refusal | null,
   ): Login | Refusal {
     const { config, machines, guest } = this.#source;
     // The server may have lost its role while the request has waited.
@@ -120,11 +116,11 @@ export class Gate {
     // A proxy on this machine may ask for the addresses that the ACL names, as in Apache.
     const isVouchedFor = login.grantedTo === "address" && isOverLoopback;
     const isOpen = isLocal || isVouchedFor || this.#openToAnyone;
-    return isOpen ? (pageRefusal ?? login) : fromOutside(config.auth);
+    return isOpen ? (pageError ?? login) : fromOutside(config.auth);
   }
 
   /** Refuses what a web page may have sent without its reader's knowledge. */
-  #pageRefusal({ request }: HttpExchange): Refusal | null {
+  #pageError({ request }: HttpExchange): Refusal | null {
     const { headers } = request;
     const { config } = this.#source;
     if (isFromOtherSite(headers, (host) => isListed(host, config))) return fromOtherSite;

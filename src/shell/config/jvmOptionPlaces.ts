@@ -52,7 +52,7 @@ export function optionPlaces(
     ...autocreatePlaces(env["ZOO_DATADIR_AUTOCREATE_DISABLE"], "ZOO_DATADIR_AUTOCREATE_DISABLE"),
     ...SERVER_VARIABLES.map((name) => placeOf(name, env[name])),
     { origin: "the arguments", words: defines },
-  ].map((place: FlagWords) => withArgumentFiles(place, notices));
+  ].map((source: FlagWords) => withArgumentFiles(source, notices));
   warnUnreadVariables(env, places, notices);
   return places.map((place) =>
     isHeapSet(env) ? { ...place, words: place.words.filter((word) => !setsMemory(word)) } : place,
