@@ -29,6 +29,7 @@ export interface SessionListener {
 
 interface Pending extends SentRequest {
   readonly xid: number;
+  readonly isTruncated: boolean;
   /** Null for a setWatches, whose error every library ignores. */
   readonly onReply: ((reply: Reply) => void) | null;
 }
@@ -278,11 +279,13 @@ export class ClientSession {
     const { largeRequestThresholdBytes, requestThrottle } = settings.server;
     const hasLimits = largeRequestThresholdBytes > 0 || requestThrottle.maxRequests > 0;
     const isQuiet = this.#connectedMs >= quietSinceMs || time.nowMs > quietSinceMs + 2 * this.timeoutMs;
-    // A leader of the last release does not answer a write that it cannot decode.
+    // A leader of the last release does not answer a write that it cannot decode. The client then times out. If its
+    // connection is throttled because of that write, its pings are not read, and its session may expire first.
+    const isUnanswered = how === "times out" || this.#pending.some(({ isTruncated }) => isTruncated);
     const excuse = this.#host.lastReleaseExcuse([this.#host.history.newestLeaderSid]);
     if (isQuiet && !hasLimits && !this.#isClosing && !this.#expectsClose)
       this.#host.violatedUnless(
-        how === "times out" ? excuse : null,
+        isUnanswered ? excuse : null,
         `${this.name} ${how} on server ${this.sid}, although no fault is in effect; requests in flight: ${this.#pending.map(({ type }) => type).join(" ") || "none"}`,
       );
   }
@@ -305,6 +308,7 @@ export class ClientSession {
       sentMs,
       floorZxid,
       xid,
+      isTruncated: cutBytes > 0,
       onReply,
     };
     this.#expectsClose ||= request.mayDisconnect === true;
