@@ -13,14 +13,15 @@ export class DueTimer {
   readonly #life: Lifecycle;
   readonly #turn: TurnEnd;
   readonly #log: Log;
-  /** Longest time that sessions get back after a stall. */
+  /** Longest time for which stalls defer the expiry of sessions. */
   readonly #holdMsMax: number;
   readonly #stalls: StallWatch;
   #timer: NodeJS.Timeout | null = null;
   #timerDueMs = Infinity;
   /** Until this time no client counts as silent. Milliseconds of the monotonic clock. */
   #heldUntilMs = 0;
-  #isHolding = false;
+  /** When the current hold began, and the total length of its stalls. */
+  #hold: { readonly startMs: number; stalledMs: number } | null = null;
   #isGoingOn = false;
 
   constructor({ config, log, clock, life, turn, machines }: ServerContext) {
@@ -29,7 +30,7 @@ export class DueTimer {
     this.#life = life;
     this.#turn = turn;
     this.#log = log;
-    this.#holdMsMax = config.sessions.tickTimeMs;
+    this.#holdMsMax = config.sessions.tickTimeMs * (config.ensemble?.syncLimit ?? 1);
     this.#stalls = new StallWatch(config.sessions.tickTimeMs);
   }
 
@@ -69,7 +70,7 @@ export class DueTimer {
   #nextDueMs(): number {
     const { core, peer } = this.#machines;
     const coreDueMs = Math.max(core?.nextDueMs ?? Infinity, this.#heldUntilMs);
-    return Math.min(coreDueMs, peer?.nextDueMs ?? Infinity);
+    return Math.min(coreDueMs, core?.leases.nextDueMs ?? Infinity, peer?.nextDueMs ?? Infinity);
   }
 
   /** Sets the timer to whatever is due next. Must be called for each new core. */
@@ -86,17 +87,20 @@ export class DueTimer {
 
   /**
    * Handles a timer that is due. After a stall of the event loop, the input that arrived meanwhile is read
-   * before any session can expire. Sessions get the time of the stall back, up to one tick. A leader also
-   * needs that time to ask the other members for their sessions. Another stall during that time adds nothing,
-   * so sessions do expire if the event loop stalls all the time. Apache needs none of this: its threads read
+   * before any session can expire, and sessions get the time of the stall back. A leader needs that time to
+   * ask its learners for their sessions: a large transaction that has stalled the leader stalls them next.
+   * Further stalls extend the hold, but to no more than one tick, or `syncLimit` ticks in an ensemble, so
+   * sessions do expire if the event loop stalls all the time. Apache needs none of this: its threads read
    * and expire sessions while another one is stalled.
    */
   #timeHasCome(atMs: number): void {
     this.#clock.enter();
-    const stallMs = this.#stalls.take(this.#clock.monotonicMs - atMs);
-    if (stallMs === 0 || this.#isHolding) return this.#tick();
-    this.#isHolding = true;
-    this.#heldUntilMs = this.#clock.monotonicMs + Math.min(stallMs, this.#holdMsMax);
+    const now = this.#clock.monotonicMs;
+    const stallMs = this.#stalls.take(now - atMs);
+    if (stallMs === 0) return this.#tick();
+    const hold = (this.#hold ??= { startMs: now, stalledMs: 0 });
+    hold.stalledMs += stallMs;
+    this.#heldUntilMs = Math.min(now + hold.stalledMs, hold.startMs + this.#holdMsMax);
     this.#log.debug({ stallMs: Math.round(stallMs) }, "the event loop stood still");
     setImmediate(() => {
       if (this.#timer !== null) this.#tick();
@@ -107,8 +111,11 @@ export class DueTimer {
     const { core, peer } = this.#machines;
     this.#clock.enter();
     if (this.#clock.monotonicMs >= this.#heldUntilMs) {
-      this.#isHolding = false;
+      this.#hold = null;
       this.#life.guarded(() => core?.tick(), undefined);
+    } else {
+      // Leases cannot wait, because another server may expire their sessions.
+      this.#life.guarded(() => core?.leases.tick(), undefined);
     }
     this.#life.guarded(() => peer?.tick(), undefined);
     if (this.#life.hasFailed) return;
