@@ -1,7 +1,7 @@
 import { until } from "./changedPaths.ts";
 import { createFolder, parentOf } from "./lostAnswers.ts";
 import { checkOptions } from "../core/optionKinds.ts";
-import { checkRecipe } from "./recipeCall.ts";
+import { checkRecipe, recipeAcl, type AclOptions } from "./recipeCall.ts";
 import { requestKinds, type RequestOptions } from "./requestOptions.ts";
 import { unless } from "./unless.ts";
 import { writeOnce } from "./writeOnce.ts";
@@ -19,8 +19,9 @@ export interface Barrier {
 }
 
 /** Returns the barrier at a path, as Curator's DistributedBarrier has it. It sends nothing yet. */
-export function barrier(zk: ZooKeeper, path: string): Barrier {
-  checkRecipe("barrier", zk, path, {}, {});
+export function barrier(zk: ZooKeeper, path: string, barrierOptions: AclOptions = {}): Barrier {
+  checkRecipe("barrier", zk, path, barrierOptions, { acl: recipeAcl });
+  const { acl } = barrierOptions;
   // A write that is just repeated could undo what another one has done meanwhile.
   const receipts = parentOf(path);
   /** Resolves with the czxid of the barrier that is up. The server of this session may be behind. */
@@ -30,14 +31,16 @@ export function barrier(zk: ZooKeeper, path: string): Barrier {
     async raise(options = {}) {
       checkOptions("raise", options, requestKinds);
       const create = (): Promise<unknown> =>
-        writeOnce(zk, [{ create: path }], { ...options, receipts }).catch(unless(NodeExistsError, null));
+        writeOnce(zk, [{ create: path, acl }], { ...options, receipts, acl }).catch(
+          unless(NodeExistsError, null),
+        );
       while ((await create().catch(unless(NoNodeError, false))) === false)
-        await createFolder(zk, receipts, "persistent", options.signal);
+        await createFolder(zk, receipts, "persistent", { ...options, acl });
     },
     async lift(options = {}) {
       checkOptions("lift", options, requestKinds);
       if ((await present(options.signal)) === undefined) return;
-      await writeOnce(zk, [{ delete: path }], { ...options, receipts }).catch(unless(NoNodeError, null));
+      await writeOnce(zk, [{ delete: path }], { ...options, receipts, acl }).catch(unless(NoNodeError, null));
     },
     async wait(options = {}) {
       checkOptions("wait", options, requestKinds);

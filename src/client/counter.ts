@@ -2,7 +2,7 @@ import { inTurn } from "./inTurn.ts";
 import { createFolder } from "./lostAnswers.ts";
 import { checkOptions, shown } from "../core/optionKinds.ts";
 import { QueuePlace } from "./queuePlace.ts";
-import { checkRecipe } from "./recipeCall.ts";
+import { checkRecipe, recipeAcl, type AclOptions } from "./recipeCall.ts";
 import { requestKinds, type RequestOptions } from "./requestOptions.ts";
 import { unless } from "./unless.ts";
 import { writeOnce } from "./writeOnce.ts";
@@ -30,8 +30,9 @@ export interface Counter {
 const racesMax = 3;
 
 /** Returns the counter at a path, as Curator's DistributedAtomicLong has it. It sends nothing yet. */
-export function counter(zk: ZooKeeper, path: string): Counter {
-  checkRecipe("counter", zk, path, {}, {});
+export function counter(zk: ZooKeeper, path: string, counterOptions: AclOptions = {}): Counter {
+  checkRecipe("counter", zk, path, counterOptions, { acl: recipeAcl });
+  const { acl } = counterOptions;
   return {
     async get(options = {}) {
       checkOptions("get", options, requestKinds);
@@ -40,12 +41,12 @@ export function counter(zk: ZooKeeper, path: string): Counter {
     async add(amount = 1, options = {}) {
       checkOptions("add", options, requestKinds);
       const step = whole("amount", amount);
-      return (await change(zk, path, options.signal, (value) => value + step)) + step;
+      return (await change(zk, path, { ...options, acl }, (value) => value + step)) + step;
     },
     async compareAndSet(expected, value, options = {}) {
       checkOptions("compareAndSet", options, requestKinds);
       const [from, to] = [whole("expected", expected), whole("value", value)];
-      return (await change(zk, path, options.signal, (found) => (found === from ? to : null))) === from;
+      return (await change(zk, path, { ...options, acl }, (found) => (found === from ? to : null))) === from;
     },
   };
 }
@@ -74,11 +75,11 @@ async function read(
 function change(
   zk: ZooKeeper,
   path: string,
-  signal: AbortSignal | undefined,
+  { acl, signal }: AclOptions & RequestOptions,
   next: (value: bigint) => bigint | null,
 ): Promise<bigint> {
   return inTurn(zk, path, signal, async () => {
-    const turn = new QueuePlace(zk, path);
+    const turn = new QueuePlace(zk, path, { acl });
     try {
       for (let races = 0; ; races++) {
         if (races === racesMax) await turn.reach(signal);
@@ -90,13 +91,14 @@ function change(
           throw new RangeError(`the counter ${path} cannot hold ${wanted}: it has 64 bits`);
         if (found === null) {
           // Another client may create it meanwhile with a value, so it is read again.
-          await createFolder(zk, path, "persistent", signal);
+          await createFolder(zk, path, "persistent", { acl, signal });
           continue;
         }
         const data = new Uint8Array(8);
         new DataView(data.buffer).setBigInt64(0, wanted);
         const written = writeOnce(zk, [{ set: path, data, version: found.version }], {
           receipts: path,
+          acl,
           signal,
         });
         const outcome = await written.catch(unless(BadVersionError, false)).catch(unless(NoNodeError, false));

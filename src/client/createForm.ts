@@ -16,7 +16,7 @@ export interface CreateForm {
   /** By default `persistent`. */
   readonly mode?: CreateModeName;
   /** By default `open`. */
-  readonly acl?: AclForm;
+  readonly acl?: AclForm | undefined;
   /** A persistent znode without children is deleted when it has not changed for so long. */
   readonly ttlMs?: number;
 }

@@ -3,13 +3,13 @@ import { holdPlace, type HeldLock } from "./holding.ts";
 import { again, childOf, namesIn, newMark, remove } from "./lostAnswers.ts";
 import { NamedPlace } from "./namedPlace.ts";
 import { checkOptions, signal as signalKind, type OptionKinds } from "../core/optionKinds.ts";
-import { checkRecipe, count } from "./recipeCall.ts";
+import { checkRecipe, count, recipeAcl, type AclOptions } from "./recipeCall.ts";
 import { requestKinds, type RequestOptions } from "./requestOptions.ts";
 import { unless } from "./unless.ts";
 import type { ZooKeeper } from "./zooKeeper.ts";
 import { NodeExistsError } from "./zooKeeperErrors.ts";
 
-export interface DoubleBarrierOptions extends RequestOptions {
+export interface DoubleBarrierOptions extends RequestOptions, AclOptions {
   /** How many take part. All who use the path must give the same number. */
   readonly members: number;
 }
@@ -24,7 +24,11 @@ export interface EnteredBarrier {
   [Symbol.asyncDispose](): Promise<void>;
 }
 
-const barrierKinds: OptionKinds<DoubleBarrierOptions> = { members: count, signal: signalKind };
+const barrierKinds: OptionKinds<DoubleBarrierOptions> = {
+  members: count,
+  signal: signalKind,
+  acl: recipeAcl,
+};
 
 /** The child that tells that all have entered, as in Curator's DistributedDoubleBarrier. */
 const ready = "ready";
@@ -39,7 +43,7 @@ export async function doubleBarrier(
   options: DoubleBarrierOptions,
 ): Promise<EnteredBarrier> {
   checkRecipe("doubleBarrier", zk, path, options, barrierKinds, ["members"]);
-  const place = new NamedPlace(zk, childOf(path, newMark(zk)));
+  const place = new NamedPlace(zk, childOf(path, newMark(zk)), options.acl);
   const reach = async (signal: AbortSignal | undefined): Promise<string> => {
     await place.enter("", signal);
     await until(zk, [childOf(path, ready)], signal, () => haveAllEntered(zk, path, place.path, options));
@@ -66,7 +70,7 @@ async function haveAllEntered(
   zk: ZooKeeper,
   folder: string,
   own: string,
-  { members, signal }: DoubleBarrierOptions,
+  { members, acl, signal }: DoubleBarrierOptions,
 ): Promise<boolean> {
   const sign = childOf(folder, ready);
   const [signed, entered] = await Promise.all([zk.exists(sign, { signal }), zk.exists(own, { signal })]);
@@ -74,7 +78,7 @@ async function haveAllEntered(
   if (entered === null || (signed !== null && signed.mzxid > entered.czxid)) return true;
   const names = (await namesIn(zk, folder, signal)).filter((name) => name !== ready);
   if (names.length >= members) {
-    const create = (): Promise<unknown> => zk.create(sign, "", { signal });
+    const create = (): Promise<unknown> => zk.create(sign, "", { acl, signal });
     if ((await again(create).catch(unless(NodeExistsError, null))) === null)
       await again(() => zk.set(sign, "", { signal }));
     return true;

@@ -5,7 +5,7 @@ import type { LockOptions } from "./lock.ts";
 import { childOf, newMark } from "./lostAnswers.ts";
 import { NamedPlace } from "./namedPlace.ts";
 import { data, signal as signalKind, type OptionKinds } from "../core/optionKinds.ts";
-import { checkRecipe } from "./recipeCall.ts";
+import { checkRecipe, recipeAcl } from "./recipeCall.ts";
 import type { ZooKeeper } from "./zooKeeper.ts";
 
 export interface GroupOptions extends LockOptions {
@@ -20,6 +20,7 @@ const groupKinds: OptionKinds<GroupOptions> = {
   },
   data,
   signal: signalKind,
+  acl: recipeAcl,
 };
 
 /**
@@ -29,7 +30,7 @@ const groupKinds: OptionKinds<GroupOptions> = {
  */
 export async function joinGroup(zk: ZooKeeper, path: string, options: GroupOptions = {}): Promise<HeldLock> {
   checkRecipe("joinGroup", zk, path, options, groupKinds);
-  const place = new NamedPlace(zk, fullPath(childOf(path, options.id ?? newMark(zk)), ""));
+  const place = new NamedPlace(zk, fullPath(childOf(path, options.id ?? newMark(zk)), ""), options.acl);
   const reach = (signal: AbortSignal | undefined): Promise<string> =>
     until(
       zk,

@@ -2,10 +2,10 @@ import type { Data } from "./createForm.ts";
 import { holdPlace, type HeldLock } from "./holding.ts";
 import { data, signal, type OptionKinds } from "../core/optionKinds.ts";
 import { QueuePlace, type PlaceForm } from "./queuePlace.ts";
-import { checkRecipe } from "./recipeCall.ts";
+import { checkRecipe, recipeAcl, type AclOptions } from "./recipeCall.ts";
 import type { ZooKeeper } from "./zooKeeper.ts";
 
-export interface LockOptions {
+export interface LockOptions extends AclOptions {
   /** Gives up waiting, with the signal's reason. */
   readonly signal?: AbortSignal;
   /** What the znode of the place holds, such as the name of a host. */
@@ -20,7 +20,7 @@ export function lock(zk: ZooKeeper, path: string, options: LockOptions = {}): Pr
   return take("lock", zk, path, options);
 }
 
-export const lockKinds: OptionKinds<LockOptions> = { signal, data };
+export const lockKinds: OptionKinds<LockOptions> = { signal, data, acl: recipeAcl };
 
 /** Takes a lock for the call that `owner` names. */
 export async function take(
@@ -31,7 +31,8 @@ export async function take(
   form: PlaceForm = {},
 ): Promise<HeldLock> {
   checkRecipe(owner, zk, path, options, lockKinds);
-  return holdPlace(zk, "lock", new QueuePlace(zk, path, { ...form, data: options.data }), options.signal);
+  const place = new QueuePlace(zk, path, { ...form, data: options.data, acl: options.acl });
+  return holdPlace(zk, "lock", place, options.signal);
 }
 
 /**

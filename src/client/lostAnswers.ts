@@ -1,9 +1,10 @@
 import { toHexString } from "../../protocol/longs.ts";
 import { requestBytesUsual } from "./call.ts";
 import { bytesOf, type Data } from "./createForm.ts";
+import type { CreateOptions } from "./requestOptions.ts";
 import { unless } from "./unless.ts";
 import type { ZooKeeper } from "./zooKeeper.ts";
-import { ConnectionLossError, NodeExistsError, NoNodeError } from "./zooKeeperErrors.ts";
+import { ConnectionLossError, NoAuthError, NodeExistsError, NoNodeError } from "./zooKeeperErrors.ts";
 
 /** How often a write with a caller's data is sent. The data may be why the connections are lost. */
 const triesMax = 16;
@@ -50,12 +51,16 @@ export async function createFolder(
   zk: ZooKeeper,
   path: string,
   mode: "container" | "persistent",
-  signal: AbortSignal | undefined,
+  { acl, signal }: CreateOptions,
 ): Promise<void> {
-  await again(() => zk.create(path, "", { mode, parents: true, signal }))
-    .catch(unless(NodeExistsError, path))
-    // A container above it has just gone. The caller comes again.
-    .catch(unless(NoNodeError, path));
+  try {
+    await again(() => zk.create(path, "", { mode, acl, parents: true, signal }));
+  } catch (error) {
+    // NoNode: a container above it was just deleted, and the caller retries.
+    if (error instanceof NodeExistsError || error instanceof NoNodeError) return;
+    // The server checks the parent's ACL before it checks whether the znode exists.
+    if (!(error instanceof NoAuthError) || (await zk.exists(path, { signal })) === null) throw error;
+  }
 }
 
 /** Resolves with the names of the children, or with none if the folder is missing. */

@@ -1,8 +1,16 @@
+import type { AclForm } from "./aclForm.ts";
 import type { Data } from "./createForm.ts";
 import { again, childOf, createFolder, parentOf, remove, triesFor } from "./lostAnswers.ts";
 import type { MultiOp } from "./multiForm.ts";
+import { unless } from "./unless.ts";
 import type { ZooKeeper } from "./zooKeeper.ts";
-import { ConnectionLossError, NodeExistsError, NoNodeError, SessionExpiredError } from "./zooKeeperErrors.ts";
+import {
+  ConnectionLossError,
+  NoAuthError,
+  NodeExistsError,
+  NoNodeError,
+  SessionExpiredError,
+} from "./zooKeeperErrors.ts";
 
 /** The czxids of the znodes that belong to a place. Several places of a session may want one name. */
 const owned = new WeakMap<ZooKeeper, Set<bigint>>();
@@ -14,12 +22,14 @@ const owned = new WeakMap<ZooKeeper, Set<bigint>>();
 export class NamedPlace {
   readonly path: string;
   readonly #zk: ZooKeeper;
+  readonly #acl: AclForm | undefined;
   readonly #owned: Set<bigint>;
   #czxid: bigint | null = null;
   /** True if a write may have been done that no read has shown. */
   #isUncertain = false;
 
-  constructor(zk: ZooKeeper, path: string) {
+  constructor(zk: ZooKeeper, path: string, acl: AclForm | undefined) {
+    this.#acl = acl;
     this.#zk = zk;
     this.path = path;
     this.#owned = owned.get(zk) ?? new Set();
@@ -31,8 +41,9 @@ export class NamedPlace {
    * or if the znode `needed` is missing.
    */
   async enter(data: Data, signal: AbortSignal | undefined, needed?: string): Promise<boolean> {
+    const acl = this.#acl;
     const checks = needed === undefined ? [] : [{ check: needed }];
-    const ops: MultiOp[] = [...checks, { create: this.path, data, mode: "ephemeral" }];
+    const ops: MultiOp[] = [...checks, { create: this.path, data, mode: "ephemeral", acl }];
     for (let tries = triesFor([data]); ;) {
       const wasUncertain = this.#isUncertain;
       this.#isUncertain = true;
@@ -45,7 +56,7 @@ export class NamedPlace {
         this.#isUncertain = wasUncertain;
         if (error instanceof NodeExistsError) return this.#mayExist && this.#isOwn(signal);
         if (error.path === needed) return this.leave().then(() => false);
-        await createFolder(this.#zk, parentOf(this.path), "container", signal);
+        await createFolder(this.#zk, parentOf(this.path), "container", { acl, signal });
       }
     }
   }
@@ -65,7 +76,8 @@ export class NamedPlace {
     let wasSent = false;
     while (this.#mayExist) {
       // After this write, which changes nothing, reads show all writes of the session before it.
-      if (this.#isUncertain) await remove(this.#zk, childOf(this.path, "none"));
+      if (this.#isUncertain)
+        await remove(this.#zk, childOf(this.path, "none")).catch(unless(NoAuthError, null));
       if (!(await again(() => this.#isOwn(undefined)))) break;
       wasSent = true;
       try {

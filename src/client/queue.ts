@@ -1,3 +1,4 @@
+import type { AclForm } from "./aclForm.ts";
 import { until } from "./changedPaths.ts";
 import { fullPath } from "./chroot.ts";
 import { bytesOf, type Data } from "./createForm.ts";
@@ -8,14 +9,14 @@ import { NamedPlace } from "./namedPlace.ts";
 import { checkOptions, text, type OptionKinds } from "../core/optionKinds.ts";
 import { packItem, unpackItem } from "./queueItemForm.ts";
 import { QueuePlace } from "./queuePlace.ts";
-import { checkRecipe } from "./recipeCall.ts";
+import { checkRecipe, recipeAcl, type AclOptions } from "./recipeCall.ts";
 import { requestKinds, type RequestOptions } from "./requestOptions.ts";
 import { unless } from "./unless.ts";
 import { writeOnce } from "./writeOnce.ts";
 import type { ZooKeeper } from "./zooKeeper.ts";
 import { NoNodeError, SessionExpiredError } from "./zooKeeperErrors.ts";
 
-export interface QueueOptions {
+export interface QueueOptions extends AclOptions {
   /** The folder for the locks on items, as Curator's `lockPath`. By default it is the path with `-locks`. */
   readonly lockPath?: string;
 }
@@ -40,7 +41,7 @@ export interface TakenItem extends HeldLock {
   done(): Promise<void>;
 }
 
-const queueKinds: OptionKinds<QueueOptions> = { lockPath: text };
+const queueKinds: OptionKinds<QueueOptions> = { lockPath: text, acl: recipeAcl };
 
 /** The beginning of the names in Curator's DistributedQueue. */
 const prefix = "queue-";
@@ -52,11 +53,12 @@ export function queue(zk: ZooKeeper, path: string, options: QueueOptions = {}): 
   checkRecipe("queue", zk, path, options, queueKinds);
   const locks = fullPath(options.lockPath ?? `${path}-locks`, "");
   if (locks === path) throw new TypeError(`lockPath is the path of the queue; write another, or none`);
-  const taker = new Taker(zk, path, locks);
+  const { acl } = options;
+  const taker = new Taker(zk, path, locks, acl);
   let hasFolders = false;
   // They are no containers, since Curator creates them only at its start.
   const createFolders = async (signal: AbortSignal | undefined): Promise<void> => {
-    await Promise.all([path, locks].map((each) => createFolder(zk, each, "persistent", signal)));
+    await Promise.all([path, locks].map((each) => createFolder(zk, each, "persistent", { acl, signal })));
     hasFolders = true;
   };
   return {
@@ -64,10 +66,12 @@ export function queue(zk: ZooKeeper, path: string, options: QueueOptions = {}): 
       checkOptions("put", given, requestKinds);
       const { signal } = given;
       const item = packItem(bytesOf(data));
-      const ops = [{ create: childOf(path, prefix), data: item, mode: "persistent-sequential" }] as const;
+      const ops = [
+        { create: childOf(path, prefix), data: item, mode: "persistent-sequential", acl },
+      ] as const;
       // One after the other, so that a repeated put keeps its place.
       await inTurn(taker, "put", signal, async () => {
-        const put = (): Promise<unknown> => writeOnce(zk, ops, { receipts: locks, signal });
+        const put = (): Promise<unknown> => writeOnce(zk, ops, { receipts: locks, acl, signal });
         if (hasFolders && (await put().catch(unless(NoNodeError, false))) !== false) return;
         await createFolders(signal);
         await put();
@@ -88,13 +92,15 @@ class Taker {
   readonly #zk: ZooKeeper;
   readonly #folder: string;
   readonly #locks: string;
+  readonly #acl: AclForm | undefined;
   /** The oldest is the last. */
   #names: string[] = [];
 
-  constructor(zk: ZooKeeper, folder: string, locks: string) {
+  constructor(zk: ZooKeeper, folder: string, locks: string, acl: AclForm | undefined) {
     this.#zk = zk;
     this.#folder = folder;
     this.#locks = locks;
+    this.#acl = acl;
   }
 
   async take(signal: AbortSignal | undefined): Promise<TakenItem> {
@@ -103,7 +109,7 @@ class Taker {
 
   /** Takers without work stand in a queue of their own. So an item wakes only the first of them. */
   async #wait(signal: AbortSignal | undefined): Promise<TakenItem> {
-    const turn = new QueuePlace(this.#zk, childOf(this.#locks, "takers"));
+    const turn = new QueuePlace(this.#zk, childOf(this.#locks, "takers"), { acl: this.#acl });
     try {
       await turn.reach(signal);
       return await until(this.#zk, [this.#folder, this.#locks], signal, () => this.#takeFree(signal));
@@ -153,7 +159,7 @@ class Taker {
   async #lock(name: string, signal: AbortSignal | undefined): Promise<TakenItem | null> {
     const zk = this.#zk;
     const path = childOf(this.#folder, name);
-    const place = new NamedPlace(zk, childOf(this.#locks, name));
+    const place = new NamedPlace(zk, childOf(this.#locks, name), this.#acl);
     let messages: Uint8Array[] = [];
     const reach = async (): Promise<string> => {
       if (!(await place.enter("", signal, path))) throw new NoNodeError(path);

@@ -1,6 +1,7 @@
 import { untilGone } from "./changedPaths.ts";
 import type { Data } from "./createForm.ts";
 import { again, childOf, createFolder, namesIn, newMark, remove, triesFor } from "./lostAnswers.ts";
+import type { AclOptions } from "./recipeCall.ts";
 import type { ZooKeeper } from "./zooKeeper.ts";
 import { ConnectionLossError, NoNodeError, SessionExpiredError } from "./zooKeeperErrors.ts";
 
@@ -17,7 +18,7 @@ export function placesIn(children: readonly string[]): string[] {
 }
 
 /** How a place differs from that of a lock without data. */
-export interface PlaceForm {
+export interface PlaceForm extends AclOptions {
   /** What the znode holds. */
   readonly data?: Data | undefined;
   /** What stands before the number. Apache Curator tells its recipes apart by it. */
@@ -102,20 +103,20 @@ export class QueuePlace {
 
   async #enter(signal: AbortSignal | undefined): Promise<void> {
     const path = this.#pathOf(this.#mark);
-    const { data = "", above } = this.#form;
+    const { data = "", above, acl } = this.#form;
     for (let tries = triesFor([data]); ;) {
       const wasUncertain = this.#isUncertain;
       this.#isUncertain = true;
       try {
-        const created = await this.#zk.create(path, data, { mode: "ephemeral-sequential", signal });
+        const created = await this.#zk.create(path, data, { mode: "ephemeral-sequential", acl, signal });
         this.#name = created.slice(created.lastIndexOf("/") + 1);
         this.#isUncertain = wasUncertain;
         return;
       } catch (error) {
         if (error instanceof ConnectionLossError && --tries > 0) continue;
         if (!(error instanceof NoNodeError)) throw error;
-        if (above !== undefined) await createFolder(this.#zk, above, "container", signal);
-        await createFolder(this.#zk, this.#folder, "container", signal);
+        if (above !== undefined) await createFolder(this.#zk, above, "container", { acl, signal });
+        await createFolder(this.#zk, this.#folder, "container", { acl, signal });
       }
     }
   }

@@ -1,6 +1,17 @@
+import { Perms } from "../../protocol/flags.ts";
+import { aclOf, type AclForm } from "./aclForm.ts";
 import { fullPath } from "./chroot.ts";
 import { checkOptions, type OptionKind, type OptionKinds } from "../core/optionKinds.ts";
 import { sessionOf, type ZooKeeper } from "./zooKeeper.ts";
+
+/** The option of every recipe that creates znodes. */
+export interface AclOptions {
+  /**
+   * The ACL of every znode that the recipe creates, including missing parents. The default is `open`. A
+   * parent that already exists keeps its ACL, which decides who can create and delete its children.
+   */
+  readonly acl?: AclForm | undefined;
+}
 
 /** Throws what a caller has to know if the client, the path or the options of a recipe cannot be. */
 export function checkRecipe<Options>(
@@ -15,6 +26,15 @@ export function checkRecipe<Options>(
   sessionOf(zk);
   fullPath(path, "");
 }
+
+const requiredPerms = Perms.CREATE | Perms.DELETE | Perms.READ | Perms.WRITE;
+
+/** Rejects an ACL with which a recipe could create a lock node but never read or delete it. */
+export const recipeAcl: OptionKind = {
+  takes: (value) =>
+    (aclOf(value as AclForm).reduce((all, { perms }) => all | perms, 0) & requiredPerms) === requiredPerms,
+  write: '"creator", "open" or entries that grant at least "cdrw"',
+};
 
 export const count: OptionKind = {
   takes: (value) => typeof value === "number" && Number.isSafeInteger(value) && value >= 1,

@@ -8,6 +8,7 @@ export { leaderLatch } from "./leaderLatch.ts";
 export { elect, lock } from "./lock.ts";
 export { queue, type Queue, type QueueOptions, type TakenItem } from "./queue.ts";
 export { readLock, writeLock } from "./readWriteLock.ts";
+export type { AclOptions } from "./recipeCall.ts";
 export { semaphore, type SemaphoreOptions } from "./semaphore.ts";
 export { writeOnce, type WriteOnceOptions } from "./writeOnce.ts";
 export { cacheChildren, cacheTree } from "./znodeCache.ts";

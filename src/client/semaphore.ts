@@ -4,7 +4,7 @@ import type { LockOptions } from "./lock.ts";
 import { childOf } from "./lostAnswers.ts";
 import { data, signal as signalKind, type OptionKinds } from "../core/optionKinds.ts";
 import { QueuePlace } from "./queuePlace.ts";
-import { checkRecipe, count } from "./recipeCall.ts";
+import { checkRecipe, count, recipeAcl } from "./recipeCall.ts";
 import type { ZooKeeper } from "./zooKeeper.ts";
 
 export interface SemaphoreOptions extends LockOptions {
@@ -12,7 +12,12 @@ export interface SemaphoreOptions extends LockOptions {
   readonly leases: number;
 }
 
-const semaphoreKinds: OptionKinds<SemaphoreOptions> = { leases: count, signal: signalKind, data };
+const semaphoreKinds: OptionKinds<SemaphoreOptions> = {
+  leases: count,
+  signal: signalKind,
+  data,
+  acl: recipeAcl,
+};
 
 /**
  * Waits for one of several leases and takes it, in the order of the calls. A lease is held as a lock is, and
@@ -22,9 +27,10 @@ export async function semaphore(zk: ZooKeeper, path: string, options: SemaphoreO
   checkRecipe("semaphore", zk, path, options, semaphoreKinds, ["leases"]);
   // The folders of Curator's InterProcessSemaphoreV2. Only the first in `locks` watches the leases.
   const folder = childOf(path, "leases");
-  const lease = new QueuePlace(zk, folder, { data: options.data, word: "lease-" });
+  const { acl } = options;
+  const lease = new QueuePlace(zk, folder, { data: options.data, word: "lease-", acl });
   const reach = async (signal: AbortSignal | undefined): Promise<string> => {
-    const turn = new QueuePlace(zk, childOf(path, "locks"), { above: path });
+    const turn = new QueuePlace(zk, childOf(path, "locks"), { above: path, acl });
     try {
       await turn.reach(signal);
       return await until(zk, [folder], signal, async () => {

@@ -2,18 +2,19 @@ import { bytesOf } from "./createForm.ts";
 import { again, childOf, createFolder, newMark, remove, triesFor } from "./lostAnswers.ts";
 import { multiOps, type MultiOp, type MultiResult } from "./multiForm.ts";
 import { signal as signalKind, text, type OptionKinds } from "../core/optionKinds.ts";
-import { checkRecipe } from "./recipeCall.ts";
+import { checkRecipe, recipeAcl, type AclOptions } from "./recipeCall.ts";
 import type { RequestOptions } from "./requestOptions.ts";
 import { unless } from "./unless.ts";
 import type { ZooKeeper } from "./zooKeeper.ts";
 import { ConnectionLossError, NoNodeError } from "./zooKeeperErrors.ts";
 
-export interface WriteOnceOptions extends RequestOptions {
+/** `acl` applies to the receipt and its parents. A `create` operation has its own `acl`. */
+export interface WriteOnceOptions extends RequestOptions, AclOptions {
   /** The folder for the receipt, by default `/zabra-receipts`. A missing one becomes a container. */
   readonly receipts?: string;
 }
 
-const onceKinds: OptionKinds<WriteOnceOptions> = { receipts: text, signal: signalKind };
+const onceKinds: OptionKinds<WriteOnceOptions> = { receipts: text, signal: signalKind, acl: recipeAcl };
 
 /**
  * Does what `zk.multi` does, exactly once, also when connections are lost. The same transaction creates an
@@ -30,10 +31,10 @@ export async function writeOnce(
 ): Promise<MultiResult[] | null> {
   checkRecipe("writeOnce", zk, options?.receipts ?? "/", options, onceKinds);
   multiOps(ops, (path) => path);
-  const { receipts = "/zabra-receipts", signal } = options;
+  const { receipts = "/zabra-receipts", acl, signal } = options;
   const receipt = childOf(receipts, `${newMark(zk)}-receipt`);
   // A repeated write has the data of the call, even if the caller uses its arrays again.
-  const all: MultiOp[] = [...ops.map(copyOf), { create: receipt, mode: "ephemeral" }];
+  const all: MultiOp[] = [...ops.map(copyOf), { create: receipt, mode: "ephemeral", acl }];
   let mayExist = false;
   try {
     for (let tries = triesFor(ops.map((op) => (("data" in op) ? (op.data ?? "") : ""))); ;) {
@@ -49,7 +50,7 @@ export async function writeOnce(
         }
         mayExist = signal?.aborted === true;
         if (!(error instanceof NoNodeError) || error.path !== receipt) throw error;
-        await createFolder(zk, receipts, "container", signal);
+        await createFolder(zk, receipts, "container", { acl, signal });
       }
     }
   } finally {

@@ -111,7 +111,7 @@ describe("options of the client library", () => {
     "setAcl without an ACL": [() => zk.setAcl("/a", wrong(undefined)), /^acl is undefined; write "open"/],
     "elect { id }": [
       () => elect(zk, "/l", wrong({ id: "me" })),
-      /^elect has no option id, only signal, data$/,
+      /^elect has no option id, only signal, data, acl$/,
     ],
     "follow { interval }": [() => follow(zk, "/a", wrong({ interval: 5 })), /^follow has no option interval/],
     "followLeader { data }": [() => followLeader(zk, "/a", wrong({ data: "me" })), /^followLeader has no/],

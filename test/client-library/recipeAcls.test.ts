@@ -1,0 +1,127 @@
+import { expect } from "chai";
+import * as client from "../../src/client/node/nodeClient.ts";
+import { startTestServer, type TestServer } from "../../src/testing/startTestServer.ts";
+import { rejection } from "./rejection.ts";
+
+type Recipe = (zk: client.ZooKeeper, path: string, options: client.AclOptions) => Promise<unknown>;
+
+/** Each entry leaves its znodes in place. */
+const recipes: Record<string, Recipe> = {
+  lock: client.lock,
+  elect: client.elect,
+  readLock: client.readLock,
+  writeLock: client.writeLock,
+  joinGroup: client.joinGroup,
+  leaderLatch: async (zk, path, options) => client.leaderLatch(zk, path, options).next(),
+  semaphore: (zk, path, options) => client.semaphore(zk, path, { ...options, leases: 2 }),
+  doubleBarrier: (zk, path, options) => client.doubleBarrier(zk, path, { ...options, members: 1 }),
+  barrier: async (zk, path, options) => client.barrier(zk, path, options).raise(),
+  counter: async (zk, path, options) => client.counter(zk, path, options).add(),
+  writeOnce: (zk, path, options) => client.writeOnce(zk, [{ check: "/" }], { ...options, receipts: path }),
+  async queue(zk, path, options) {
+    const taken = client.queue(zk, path, options).take();
+    taken.catch(() => {});
+    // A waiting consumer creates znodes too.
+    while (((await zk.exists(`${path}-locks/takers`))?.numChildren ?? 0) === 0) await zk.sync();
+    await client.queue(zk, path, options).put("job");
+    await taken;
+  },
+};
+
+/** Records the ACL option of every create, including those of short-lived znodes. */
+function recordAcls(zk: client.ZooKeeper): unknown[] {
+  const acls: unknown[] = [];
+  const [create, multi] = [zk.create.bind(zk), zk.multi.bind(zk)];
+  zk.create = (path, data, options) => {
+    acls.push(options?.acl);
+    return create(path, data, options);
+  };
+  zk.multi = (ops, options) => {
+    for (const op of ops) if ("create" in op) acls.push(op.acl);
+    return multi(ops, options);
+  };
+  return acls;
+}
+
+describe("the ACL option of recipes", () => {
+  let server: TestServer;
+  let owner: client.ZooKeeper;
+  let stranger: client.ZooKeeper;
+
+  const connectAs = (user: string): Promise<client.ZooKeeper> =>
+    client.connect(server.connectString, { auth: [{ scheme: "digest", auth: `${user}:secret` }] });
+
+  async function listTree(path: string): Promise<string[]> {
+    const names = await owner.children(path).catch(() => []);
+    return [path, ...(await Promise.all(names.map((name) => listTree(`${path}/${name}`)))).flat()];
+  }
+
+  before(async () => {
+    server = await startTestServer();
+  });
+  after(() => server.stop());
+  beforeEach(async () => {
+    [owner, stranger] = await Promise.all([connectAs("owner"), connectAs("stranger")]);
+  });
+  afterEach(() => Promise.all([owner.close(), stranger.close()]));
+
+  for (const [name, use] of Object.entries(recipes)) {
+    it(`protects every znode and parent that ${name} creates`, async () => {
+      const acls = recordAcls(owner);
+      await use(owner, `/${name}/a/b`, { acl: "creator" });
+      expect(new Set(acls)).to.deep.equal(new Set(["creator"]));
+      await owner.sync();
+      const [top, ...paths] = await listTree(`/${name}`);
+      expect(paths).to.include(`/${name}/a/b`);
+      for (const path of [top, ...paths])
+        expect(await rejection(stranger.get(path)), path).to.be.instanceOf(client.NoAuthError);
+      for (const path of paths)
+        expect(await rejection(stranger.delete(path)), path).to.be.instanceOf(client.NoAuthError);
+      if (name !== "queue")
+        expect(await rejection(use(stranger, `/${name}/a/b`, {}))).to.be.instanceOf(client.NoAuthError);
+    });
+  }
+
+  it("rejects a stranger's put and take", async () => {
+    await client.queue(owner, "/private/jobs", { acl: "creator" }).put("job");
+    const jobs = client.queue(stranger, "/private/jobs");
+    expect(await rejection(jobs.put("other"))).to.be.instanceOf(client.NoAuthError);
+    expect(await rejection(jobs.take())).to.be.instanceOf(client.NoAuthError);
+  });
+
+  it("hands a lock from one listed identity to another", async () => {
+    const entries = [owner, stranger].map(async (zk, i) => {
+      await zk.create(`/identity-${i}`, "", { acl: "creator" });
+      return (await zk.getAcl(`/identity-${i}`)).acl;
+    });
+    const acl = (await Promise.all(entries)).flat();
+    const first = await client.lock(owner, "/shared/lock", { acl });
+    const waiting = client.lock(stranger, "/shared/lock", { acl });
+    await first.release();
+    expect((await waiting).token > first.token).to.equal(true);
+  });
+
+  it("keeps the ACL of an existing parent", async () => {
+    await owner.create("/existing");
+    const held = await client.lock(owner, "/existing", { acl: "creator" });
+    expect((await owner.getAcl("/existing")).acl[0].scheme).to.equal("world");
+    expect((await owner.getAcl(held.path)).acl[0].scheme).to.equal("digest");
+  });
+
+  it("uses existing paths below a parent that denies creates", async () => {
+    for (const name of ["jobs", "jobs-locks", "leases"])
+      await owner.create(`/provisioned/${name}`, "", { parents: true });
+    await owner.setAcl("/provisioned", "read");
+    await recipes["queue"](owner, "/provisioned/jobs", { acl: "creator" });
+    await recipes["semaphore"](owner, "/provisioned/leases", { acl: "creator" });
+    expect(await rejection(client.lock(owner, "/provisioned/missing"))).to.be.instanceOf(client.NoAuthError);
+  });
+
+  it("rejects an ACL with which a lock could not be released", async () => {
+    for (const acl of ["read", [], [{ scheme: "world", id: "anyone", perms: "crw" }]] as const)
+      expect(String(await rejection(client.lock(owner, "/unusable", { acl })))).to.match(
+        /^TypeError: acl is .*at least "cdrw"$/,
+      );
+    expect(await owner.exists("/unusable")).to.equal(null);
+  });
+});
