@@ -118,6 +118,16 @@ stop() {
   echo STOPPED
 }
 
+# DIFFERS: Apache stops a running server even if the new configuration cannot start.
+restart() {
+  if ! errors=$("$ZABRA_PROGRAM" "$ZOOCFG" --check-config 2>&1 </dev/null); then
+    printf '%s\n' "$errors" "$0: the configuration is invalid, so no server was stopped" >&2
+    fail 'Starting zookeeper ... FAILED TO START'
+  fi
+  stop
+  start
+}
+
 status() {
   read_config
   port=$(value_of clientPort) address=$(value_of clientPortAddress) is_secure=false
@@ -145,10 +155,7 @@ case $verb in
     "$ZABRA_PROGRAM" "$ZOOCFG"
     ;;
   stop) stop ;;
-  restart)
-    stop
-    start
-    ;;
+  restart) restart ;;
   status) status ;;
   version)
     # The second line is where tools look for the version.

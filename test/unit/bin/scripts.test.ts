@@ -233,6 +233,13 @@ interface Outcome {
     expect(stderr).to.match(/tickTime=soon/);
   });
 
+  it("stop nothing in a restart if the configuration is invalid", () => {
+    program('case "$*" in *--check-config*) echo "tickTime=soon"; exit 2 ;; esac');
+    const { code, stdout, stderr } = run("zkServer.sh restart");
+    expect([code, stdout]).to.deep.equal([1, "Starting zookeeper ... FAILED TO START\n"]);
+    expect(stderr).to.match(/tickTime=soon\n.*no server was stopped/);
+  });
+
   describe("do not stop another program that has the number of a server", () => {
     const strangers: [string, readonly string[]][] = [
       ["a sleep", ["sleep", "60"]],
