@@ -1,5 +1,6 @@
 import { resolve } from "node:path";
 import { Notice } from "../../core/zabraError.ts";
+import { findCharset } from "../../node/jvmCharsets.ts";
 import { findProviderScheme } from "./authConfig.ts";
 import { findKey, isForeignKey, propertyName, type KeySpec } from "./findKey.ts";
 import { javaSecurityAdvice } from "./javaSecurity.ts";
@@ -45,6 +46,7 @@ export function compareSettings(apache: ApacheServer, zabra: LoadedConfig): Comp
     ...[...apache.settings.properties].map(([name, found]) => checkPlugin(name, found)),
     ...[...apache.jaasProperties].map(([name, value]) => compareJaasProperty(name, value, zabra)),
     ...apache.jvmOptions.map(checkAgent),
+    compareCharset(apache, zabra),
     compareHeap(apache.heapBytes, zabra.config.memoryLimit?.bytes ?? null),
   ];
   return { compared: names.size, differences: differences.filter((notice) => notice !== null) };
@@ -153,6 +155,33 @@ function compareJaasProperty(
     theirs === REDACTED
       ? "the AdminServer hides the value; write it into the JAAS file"
       : `set -D${property} to Apache ZooKeeper's value in SERVER_JVMFLAGS in java.env`,
+  );
+}
+
+/**
+ * Compares the charset in which digest credentials are decoded. It matters only for non-ASCII credentials,
+ * which the settings do not reveal, so a charset that the JVM took from its locale causes only a warning.
+ */
+function compareCharset({ settings, jvmOptions, locale }: ApacheServer, zabra: LoadedConfig): Notice | null {
+  const [theirs, ours] = [settings, zabra].map(({ properties }) => properties.get("file.encoding")?.value);
+  const advice = 'see "JVM charsets" in docs/operating.md';
+  if (theirs === undefined && !/\.utf-?8/i.test(locale))
+    return ours !== undefined
+      ? null
+      : new Notice(
+          "warn",
+          "Apache ZooKeeper has no UTF-8 locale, so on Java 17 and older it hashes non-ASCII passwords differently",
+          advice,
+        );
+  const [apache, own] = [theirs, ours].map((name = "UTF-8") =>
+    /^utf-?8$/i.test(name) ? "UTF-8" : (findCharset(name)?.name ?? name),
+  );
+  if (apache === own) return null;
+  const isChosen = ours !== undefined || jvmOptions.some((option) => option.startsWith("-Dfile.encoding="));
+  return new Notice(
+    isChosen ? "error" : "warn",
+    `file.encoding differs: Apache ZooKeeper uses ${apache}, Zabra would use ${own}`,
+    `for non-ASCII passwords, set -Dfile.encoding=${apache} in SERVER_JVMFLAGS in java.env; ${advice}`,
   );
 }
 

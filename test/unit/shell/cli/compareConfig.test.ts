@@ -42,7 +42,7 @@ const MAIN = "org.apache.zookeeper.server.quorum.QuorumPeerMain";
 
   async function start(options: readonly string[], env: Record<string, string> = {}): Promise<string> {
     const child = spawn("/bin/sh", ["-c", "echo; read line", "java", ...options, MAIN, file], {
-      env,
+      env: { LANG: "C.UTF-8", ...env },
       cwd: directory,
     });
     jvm = child;
@@ -82,6 +82,12 @@ const MAIN = "org.apache.zookeeper.server.quorum.QuorumPeerMain";
     expect(await compare(pid, flags)).to.equal("");
   });
 
+  it("warns about non-ASCII passwords if the JVM has no UTF-8 locale", async () => {
+    const pid = await start([], { LC_ALL: "C" });
+    expect(await compare(pid)).to.match(/^warn: .* hashes non-ASCII passwords differently/);
+    expect(await compare(pid, "-Dfile.encoding=US-ASCII")).to.equal("");
+  });
+
   const limit = "-Dzookeeper.maxCnxns=16";
   const sources: [string, string[], Record<string, string>][] = [
     ["the command line", [limit], {}],
@@ -108,6 +114,10 @@ const MAIN = "org.apache.zookeeper.server.quorum.QuorumPeerMain";
     ["-Dzookeeper.audit.file=a", "-Dzookeeper.audit.file=a", /^error: .* the path is relative/],
     ["-Dzookeeper.ssl.future=a", "", /^error: .* zookeeper\.ssl\.future/],
     ["-Djdk.tls.server.protocols=TLSv1.3", "", /^error: .* write ssl\.enabledProtocols/],
+    ["-Dfile.encoding=ISO-8859-1", "", /^error: file.encoding differs: .* ISO-8859-1, Zabra would use UTF-8/],
+    ["-Dfile.encoding=ANSI_X3.4-1968", "-Dfile.encoding=US-ASCII", /^$/],
+    ["-Dfile.encoding=UTF8", "", /^$/],
+    ["", "-Dfile.encoding=US-ASCII", /^error: file.encoding differs/],
     ["-Xmx2g", "-Xmx1g", /^error: the memory limit differs/],
     ["-Xmx1000m", "", /^warn: the memory limit differs/],
     ["-Dzookeeper.snapCount=5", "", /^warn: snapCount differs/],
