@@ -25,7 +25,7 @@ async function plant(stage: Stage, root: string): Promise<void> {
 
 async function choose(page: Page, buffer: Buffer): Promise<void> {
   const chooser = page.waitForEvent("filechooser");
-  await press(page, page.getByLabel("File of an export"), "Space");
+  await press(page, page.getByLabel("Export file"), "Space");
   await (await chooser).setFiles({ name: "znodes", mimeType: "application/octet-stream", buffer });
   await push(page, "Preview");
 }
@@ -41,10 +41,10 @@ export const choreScenarios: readonly Scenario[] = [
       await visit(stage, "tree/src");
       await push(page, "Copy…");
       for (const [to, refusal] of [
-        ["/src/in", "cannot go into itself"],
-        ["no path", "is no path of a znode"],
-        ["/none/x", "There is no znode /none"],
-        ["/dst", "This creates"],
+        ["/src/in", "cannot be placed inside itself"],
+        ["no path", "is not a valid path"],
+        ["/none/x", "/none does not exist"],
+        ["/dst", "Will create"],
       ]) {
         await typeInto(page, page.getByLabel("New path"), to);
         await page.keyboard.press("Enter");
@@ -52,19 +52,19 @@ export const choreScenarios: readonly Scenario[] = [
       }
       await fitsEveryReader(page, "the plan of a copy");
       await push(page, "Copy 6 znodes");
-      await says(page, "Done: /src copied to /dst");
+      await says(page, "Copied /src to /dst");
       await push(page, "Close");
       await push(page, "Move…");
       await typeInto(page, page.getByLabel("New path"), "/moved");
       await page.keyboard.press("Enter");
-      await says(page, "This deletes");
+      await says(page, "Will delete");
       await zk.setAcl("/dst/jobs", "open");
       await push(page, "Move 6 znodes");
-      await says(page, "Somebody has changed /dst/jobs meanwhile");
+      await says(page, "/dst/jobs was modified after the preview");
       equal(await zk.exists("/moved"), null);
-      await push(page, "Look again");
+      await push(page, "Refresh preview");
       await push(page, "Move 6 znodes");
-      await says(page, "Done");
+      await says(page, "Moved");
       deepStrictEqual([await zk.exists("/dst"), await zk.exists("/zookeeper/quota/dst")], [null, null]);
       equal(await tool(stage, "export", "--path", "/moved"), lines.replaceAll("/src", "/moved"));
     },
@@ -78,28 +78,32 @@ export const choreScenarios: readonly Scenario[] = [
       await visit(stage, "tree/some/n00000");
       await press(page, rowOf(page, "n00000"), "Shift+ArrowDown");
       await page.keyboard.press("End");
-      await page.getByText("2 marked").waitFor();
+      await page.getByText("2 selected").waitFor();
       await rowOf(page, "n00003").click({ modifiers: ["ControlOrMeta"] });
       equal(await page.getByRole("treeitem", { selected: true }).count(), 3);
       await fitsEveryReader(page, "the tree with marks, and a znode");
-      await push(page, "Move marked…");
-      await typeInto(page, page.getByLabel("Into the znode"), "/box");
+      await push(page, "Move selected…");
+      await typeInto(page, page.getByLabel("New parent"), "/box");
       await page.keyboard.press("Enter");
       await push(page, "Move 3 znodes");
-      await says(page, "Done");
+      await says(page, "Moved");
       deepStrictEqual(await zk.children("/box"), ["n00000", "n00001", "n00003"]);
       await visit(stage, "tree/box/n00001");
       await press(page, rowOf(page, "n00001"), "ControlOrMeta+a");
       await page.keyboard.press("Shift+Space");
-      await push(page, "Delete marked…");
-      await says(page, "This deletes 2 znodes: /box/n00000, /box/n00003");
+      await push(page, "Delete selected…");
+      await says(page, "Will delete 2 znodes");
+      deepStrictEqual(await dialogOf(page).getByRole("listitem").allInnerTexts(), [
+        "/box/n00000",
+        "/box/n00003",
+      ]);
       await fitsEveryReader(page, "the question before a deletion");
       // Another znode takes the path, with the same version.
       await zk.multi([{ delete: "/box/n00003" }, { create: "/box/n00003" }]);
       await push(page, "Delete 2 znodes");
-      await says(page, "Somebody has changed /box/n00003 meanwhile");
-      await says(page, "Nothing has changed");
-      await push(page, "Look again");
+      await says(page, "/box/n00003 was modified after the preview");
+      await says(page, "This attempt changed nothing");
+      await push(page, "Refresh preview");
       await push(page, "Delete 2 znodes");
       await dialogOf(page).waitFor({ state: "detached" });
       deepStrictEqual(await zk.children("/box"), ["n00001"]);
@@ -116,18 +120,18 @@ export const choreScenarios: readonly Scenario[] = [
       await page.keyboard.press("Enter");
       await atRequest(page, OpCode.multi, 1, "answer lost");
       await push(page, "Move 21 znodes");
-      await says(page, "Done: the part that creates 6 znodes");
-      await says(page, "so done or not: the part that creates 5 znodes");
-      await says(page, /Not done: the part that deletes 21 znodes/);
+      await says(page, "Applied: create 6 znodes");
+      await says(page, "Outcome unknown: create 5 znodes");
+      await says(page, /Not applied: delete 21 znodes/);
       await fitsEveryReader(page, "a chore that has lost its connection");
       await atRequest(page, OpCode.multi, 0, "lost");
       await push(page, "Go on");
-      await says(page, "Done: the part that creates 11 znodes");
+      await says(page, "Applied: create 11 znodes");
       // The source changes after its copy was written.
       await atRequest(page, OpCode.multi, 1, "held");
       await push(page, "Go on");
       await meanwhile(page, () => zk.set("/big/n00000", "late"));
-      await says(page, "Somebody has changed /big/n00000 meanwhile");
+      await says(page, "/big/n00000 was modified after the preview");
       equal(await textAt(zk, "/big/n00000"), "late");
       equal(await zk.countBelow("/big"), 20);
     },
@@ -144,22 +148,22 @@ export const choreScenarios: readonly Scenario[] = [
         await push(page, "Preview");
       };
       await preview("digest:bob:secret:cdrwa");
-      await says(page, "Line 1: a digest has the hash");
+      await says(page, "Line 1: digest takes a hash");
       await press(page, page.getByLabel("Also for all below it"), "Space");
       await preview("world:anyone:r\nip:127.0.0.0/8:cda");
-      await says(page, "You lose the right to write at 3 znodes");
-      await says(page, /Anyone without an entry loses the right to write, create/);
+      await says(page, "You lose write on 3 znodes");
+      await says(page, /Everyone else loses create, delete, write, admin/);
       await fitsEveryReader(page, "the plan of an ACL");
       await zk.setAcl("/acl/n00001", [{ scheme: "world", id: "anyone", perms: "ra" }]);
       await push(page, "Change 3 ACLs");
-      await says(page, "Somebody has changed /acl/n00001 meanwhile");
-      await says(page, "Not done: the part that changes the ACL of 1 znode: /acl/n00001");
+      await says(page, "/acl/n00001 was modified after the preview");
+      await says(page, "Not applied: change the ACL of 1 znode");
       equal((await zk.getAcl("/acl/n00001")).acl[0].perms, "ra");
-      await push(page, "Look again");
+      await push(page, "Refresh preview");
       await atRequest(page, OpCode.setACL, 0, "answer lost");
       await push(page, "Change 1 ACL");
       await push(page, "Go on");
-      await says(page, "Done.");
+      await says(page, "Changed 1 ACL.");
       for (const path of ["/acl", "/acl/n00000", "/acl/n00001"]) equal((await zk.getAcl(path)).acl.length, 2);
     },
   },
@@ -171,7 +175,7 @@ export const choreScenarios: readonly Scenario[] = [
       const lines = await tool(stage, "export", "--path", "/out");
       await visit(stage, "tree/out");
       await push(page, "Export…");
-      await press(page, page.getByLabel("Pack it with gzip"), "Space");
+      await press(page, page.getByLabel("Compress with gzip"), "Space");
       const download = page.waitForEvent("download");
       await push(page, "Export");
       const file = await (await download).path();
@@ -181,19 +185,19 @@ export const choreScenarios: readonly Scenario[] = [
       await push(page, "Import…");
       const other = lines.replaceAll("/out", "/in");
       await choose(page, gzipSync(other).subarray(0, -9));
-      await says(page, "is gzip, but damaged or not complete");
+      await says(page, "is a corrupt or truncated gzip file");
       await choose(page, Buffer.from(`${other}{"path":"/in/x","base64":"?"}\n`));
       await says(page, /Line 9: base64 is/);
       await fitsEveryReader(page, "a refused import");
       await choose(page, gzipSync(other));
       await push(page, "Import");
-      await says(page, "Done.");
+      await says(page, "Import complete.");
       equal(await tool(stage, "export", "--path", "/in"), other);
       await choose(page, Buffer.from('\ufeff{"path":"/out","data":"mine"}\r\n'));
-      await says(page, "This changes the data of 1 znode: /out");
+      await says(page, "Will update the data of 1 znode");
       await zk.set("/out", "theirs");
       await push(page, "Import");
-      await says(page, "Somebody has changed /out meanwhile");
+      await says(page, "/out was modified after the preview");
       equal(await textAt(zk, "/out"), "theirs");
       await tool(stage, "import", "--yes", file);
       equal(await textAt(zk, "/out"), 'é "text"\n');
@@ -208,20 +212,20 @@ export const choreScenarios: readonly Scenario[] = [
       await zk.create("/gz/new.example");
       await zk.create("/gz/closed", "new.example", { acl: [{ scheme: "ip", id: "10.0.0.1", perms: "r" }] });
       await visit(stage, "tree/gz/bomb");
-      await page.getByText("A page unpacks up to 16 MB").waitFor();
+      await page.getByText("the gzip content exceeds 16 MB").waitFor();
       await visit(stage, "tree/gz/app");
       await untilData(page, '{\n  "host": "Old.example"\n}');
       await push(page, "Edit");
       await typeInto(page, dataOf(page), '{"host": "New.example"}');
       await push(page, "Save");
-      await page.getByText(/bytes, as gzip/).waitFor();
+      await page.getByText(/bytes as gzip/).waitFor();
       equal(gunzipSync((await zk.get("/gz/app")).data).toString(), '{"host":"New.example"}');
       await visit(stage, "tree/gz");
       await push(page, "Search…");
       await page.keyboard.type("new.ex\n");
-      await says(page, "Looked at 5 znodes, and found 2");
-      await says(page, "may not look into or below 1 znode: /gz/closed");
-      await says(page, "Too large to unpack: 1 znode: /gz/bomb");
+      await says(page, "Scanned 5 znodes, found 2 matches");
+      await says(page, "Skipped 1 znode without read permission");
+      await says(page, "Skipped 1 znode too large to decompress");
       await fitsEveryReader(page, "what a search has found");
       await press(page, dialogOf(page).getByRole("link", { name: "/gz/app" }));
       await untilData(page, '{\n  "host": "New.example"\n}');
@@ -238,10 +242,13 @@ export const choreScenarios: readonly Scenario[] = [
         await zk.close();
         await visit({ ...stage, server }, "tree/wall");
         await untilData(page, "as is");
-        await page.getByText("changes nothing").waitFor();
-        await push(page, "Mark");
+        await page
+          .getByText(/changes nothing|read-only/i)
+          .first()
+          .waitFor();
+        await push(page, "Select");
         const names = () => page.getByRole("main").getByRole("button").allInnerTexts();
-        const wanted = "Export marked…,Unmark,Search…,Export…,Mark";
+        const wanted = "Export selected…,Clear selection,Search…,Export…,Select";
         await until(names, (now) => now.join() === wanted);
         const web = await connect(`${server.url.replace("http", "ws")}zk`);
         await rejects(web.set("/wall", "other"), NotReadOnlyError);

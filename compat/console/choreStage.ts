@@ -25,7 +25,7 @@ export function push(page: Page, name: string): Promise<void> {
 /** Waits until the dialog says something. */
 export async function says(page: Page, text: string | RegExp): Promise<void> {
   try {
-    await dialogOf(page).getByText(text).waitFor();
+    await dialogOf(page).getByText(text).first().waitFor();
   } catch (cause) {
     throw new Error(`the dialog says ${String(await dialogOf(page).allInnerTexts())}`, { cause });
   }

@@ -33,10 +33,10 @@ const scenarios: readonly Scenario[] = [
         await atRequest(page, OpCode.getChildren2, 300, "held");
         await page.keyboard.type("n19999\n");
         await meanwhile(page, () => page.keyboard.press("Escape"));
-        await says(page, /Looked at \d+ znodes, which are not all/);
+        await says(page, /Scanned \d+ znodes \(incomplete\)/);
         await typeInto(page, dialogOf(page).getByLabel("Text"), "n1");
         await page.keyboard.press("Enter");
-        await says(page, "The search ends at 200 znodes");
+        await says(page, "found 200 matches. The search stopped");
         await page.keyboard.press("Escape");
       });
       await push(page, "Copy…");
@@ -49,17 +49,17 @@ const scenarios: readonly Scenario[] = [
         await meanwhile(page, () => push(page, "Stop"));
         await says(page, "Stopped");
         const written = (await zk.countBelow("/wide2")) + 1;
-        await says(page, `Done: the part that creates ${written.toLocaleString("en")} znodes`);
+        await says(page, `Applied: create ${written.toLocaleString("en")} znodes`);
         await push(page, "Go on");
-        await says(page, "Done: /wide copied");
+        await says(page, "Copied /wide to");
         equal(await zk.countBelow("/wide2"), childrenCount);
         await visit(stage, "tree/wide2/n00000");
         await press(page, rowOf(page, "n00000"), "ControlOrMeta+a");
-        await page.getByText("20,000 marked").waitFor();
+        await page.getByText("20,000 selected").waitFor();
       });
       await atRequest(page, OpCode.exists, childrenCount - 200, "held");
-      await push(page, "Delete marked…");
-      await quickFromHeld(page, "the plan of a deletion", () => says(page, "This deletes 20,000 znodes"));
+      await push(page, "Delete selected…");
+      await quickFromHeld(page, "the plan of a deletion", () => says(page, "Will delete 20,000 znodes"));
       await atRequest(page, OpCode.multi, 3, "held");
       await push(page, "Delete 20,000 znodes");
       await quickFromHeld(page, "the end of a deletion", () => dialogOf(page).waitFor({ state: "detached" }));
@@ -79,11 +79,11 @@ const scenarios: readonly Scenario[] = [
       await staysQuick(page, "large znodes", async () => {
         for (const name of ["json", "bytes", "gzip"]) {
           await visit(stage, `tree/mega/${name}`);
-          await page.getByText(/^(1 MB|990 KB|15 MB, as gzip)/).waitFor();
+          await page.getByText(/^(1 MB|990 KB|15 MB \(.* as gzip)/).waitFor();
           await page.getByRole("group", { name: "Data, line by line" }).waitFor();
           await push(page, "Export…");
           await push(page, "Export");
-          await says(page, "The browser saves 1 znode");
+          await says(page, "Exported 1 znode");
         }
       });
     },

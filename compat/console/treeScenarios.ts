@@ -80,7 +80,7 @@ export const treeScenarios: readonly Scenario[] = [
       await untilData(page, "water");
       await field.fill("/search/nothing");
       await field.press("Enter");
-      await page.getByRole("alert").getByText("There is no znode /search/nothing").waitFor();
+      await page.getByRole("alert").getByText("/search/nothing does not exist").waitFor();
     },
   },
   {

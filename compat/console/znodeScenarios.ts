@@ -42,7 +42,7 @@ export const znodeScenarios: readonly Scenario[] = [
       await visit(stage, "tree/forms/bytes");
       match(await dataOf(page).inputValue(), /^000000 {2}00 ff 41 +··A$/);
       await visit(stage, "tree/forms/picture");
-      const picture = page.getByRole("img", { name: "Picture, 40 × 20" });
+      const picture = page.getByRole("img", { name: "Image, 40 × 20" });
       const colour = (): Promise<readonly number[]> =>
         picture.evaluate((canvas) =>
           Array.from(canvas.getContext("2d")?.getImageData(5, 5, 1, 1).data ?? []),
@@ -64,8 +64,8 @@ export const znodeScenarios: readonly Scenario[] = [
       await visit(stage, "tree/words");
       const facts = page.getByRole("region", { name: "Znode" });
       const { stat } = await zk.get("/words");
-      await facts.getByText(`by transaction 0x${stat.mzxid.toString(16)}`).waitFor();
-      await facts.getByText("Anyone may read, write, create children, and delete children").waitFor();
+      await facts.getByText(`zxid 0x${stat.mzxid.toString(16)}`).waitFor();
+      await facts.getByText("create, delete, read, write", { exact: true }).waitFor();
       await facts.getByText("2 of 10 znodes").waitFor();
       await visit(stage, "tree/words/mine");
       await facts.getByRole("link", { name: `0x${zk.session.id.toString(16)}` }).waitFor();
@@ -129,11 +129,11 @@ export const znodeScenarios: readonly Scenario[] = [
       await page.getByRole("button", { name: "Edit" }).click();
       await dataOf(page).fill("mine");
       await zk.set("/shared", "theirs");
-      const theirs = page.getByRole("textbox", { name: "On the server now" });
+      const theirs = page.getByRole("textbox", { name: "Current value" });
       equal(await theirs.inputValue(), "theirs");
-      ok(await page.getByRole("button", { name: "Save" }).isDisabled());
+      await page.getByRole("button", { name: "Save", disabled: true }).waitFor();
       equal(new TextDecoder().decode((await zk.get("/shared")).data), "theirs");
-      await page.getByRole("button", { name: "Keep mine" }).click();
+      await page.getByRole("button", { name: "Keep my changes" }).click();
       await page.getByRole("button", { name: "Save" }).click();
       await untilData(page, "mine");
       await until(
@@ -151,10 +151,10 @@ export const znodeScenarios: readonly Scenario[] = [
       await page.getByRole("button", { name: "Edit" }).click();
       await dataOf(page).fill("of the first");
       await zk.multi([{ delete: "/again" }, { create: "/again", data: "second" }]);
-      const theirs = page.getByRole("textbox", { name: "On the server now" });
+      const theirs = page.getByRole("textbox", { name: "Current value" });
       equal(await theirs.inputValue(), "second");
-      ok(await page.getByRole("button", { name: "Save" }).isDisabled());
-      await page.getByRole("button", { name: "Take theirs" }).click();
+      await page.getByRole("button", { name: "Save", disabled: true }).waitFor();
+      await page.getByRole("button", { name: "Discard my changes" }).click();
       await untilData(page, "second");
     },
   },
@@ -165,7 +165,7 @@ export const znodeScenarios: readonly Scenario[] = [
       await zk.create("/garden");
       await visit(stage, "tree/garden");
       await page.getByRole("button", { name: "New child" }).click();
-      await page.getByLabel("Name, below /garden").fill("bed/rose");
+      await page.getByLabel("Name", { exact: true }).fill("bed/rose");
       await page.getByLabel("Content").fill("red");
       await page.getByRole("button", { name: "Create" }).click();
       await untilData(page, "red");

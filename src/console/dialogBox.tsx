@@ -1,74 +1,56 @@
-import { useSignal } from "@preact/signals";
-import type { ComponentChildren, JSX } from "preact";
+import type { ComponentChildren, JSX, TargetedSubmitEvent } from "preact";
 import { useLayoutEffect, useRef } from "preact/hooks";
-import { errorText } from "../core/thrown.ts";
+import { SubmissionStatus, useSubmission, type Submission } from "./submission.tsx";
 
 interface DialogProps {
-  /** Its name, also for screen readers. */
   readonly title: string;
-  /** What the button says that does it. */
+  /** The label of the submit button. */
   readonly action: string;
-  readonly isDangerous?: boolean;
-  /** Does it. The dialog closes after that, or shows why it cannot be done. */
-  readonly onSubmit: (form: FormData) => Promise<void>;
+  /** The dialog closes when this resolves, or shows the error. Canceling aborts `signal`. */
+  readonly onSubmit: (form: FormData, signal: AbortSignal, submission: Submission) => Promise<void>;
+  /** Called however the dialog closes, even if it is unmounted. */
   readonly onClose: () => void;
-  /** Is called after it is done and closed. The keyboard is where it was before. */
+  /** Called after a successful submit, once the focus is restored. */
   readonly onDone?: () => void;
   readonly children?: ComponentChildren;
 }
 
-/**
- * A question or a form in front of the page. Escape closes it. `onClose` is called however it goes, also if the
- * page takes it away.
- */
-export function DialogBox({
-  title,
-  action,
-  isDangerous = false,
-  onSubmit,
-  onClose,
-  onDone,
-  children,
-}: DialogProps): JSX.Element {
+/** A modal form. Escape cancels it. */
+export function DialogBox({ title, action, onSubmit, onClose, onDone, children }: DialogProps): JSX.Element {
   const box = useRef<HTMLDialogElement>(null);
-  const refusal = useSignal("");
-  const isBusy = useSignal(false);
+  const submission = useSubmission();
   useLayoutEffect(() => {
     const shown = box.current;
     shown?.showModal();
     return () => {
-      // Closing gives the keyboard back to where it was. After its removal, a dialog tells nobody that it is shut.
+      // Closing restores the focus. A dialog that was removed fires no close event.
       shown?.close();
       onClose();
     };
   }, []);
-  const submit = async (event: SubmitEvent): Promise<void> => {
+  const submit = (event: TargetedSubmitEvent<HTMLFormElement>): void => {
     event.preventDefault();
-    if (isBusy.value || !(event.target instanceof HTMLFormElement)) return;
-    isBusy.value = true;
-    refusal.value = "";
-    try {
-      await onSubmit(new FormData(event.target));
+    void submission.run(async (signal) => {
+      await onSubmit(new FormData(event.currentTarget), signal, submission);
       box.current?.close();
       onDone?.();
-    } catch (error) {
-      refusal.value = errorText(error);
-    }
-    isBusy.value = false;
+    });
+  };
+  const cancel = (event: Event): void => {
+    event.preventDefault();
+    if (submission.cancel()) box.current?.close();
   };
   return (
-    <dialog class="dialog" ref={box} aria-label={title} onClose={onClose}>
-      <form onSubmit={(event) => void submit(event)}>
+    <dialog class="dialog" ref={box} aria-label={title} onCancel={cancel} onClose={onClose}>
+      <form onSubmit={submit}>
         <h2>{title}</h2>
         {children}
-        <p role="alert" class={refusal.value === "" ? "unseen" : "note bad"}>
-          {refusal.value}
-        </p>
+        <SubmissionStatus of={submission} />
         <div class="dialog-buttons">
-          <button type="button" onClick={() => box.current?.close()}>
+          <button type="button" onClick={cancel}>
             Cancel
           </button>
-          <button type="submit" class={isDangerous ? "danger" : "primary"} aria-disabled={isBusy.value}>
+          <button type="submit" class="primary" aria-disabled={submission.isBusy.value}>
             {action}
           </button>
         </div>

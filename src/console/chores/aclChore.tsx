@@ -3,57 +3,103 @@ import type { ACL } from "../../../protocol/records/client.ts";
 import type { AclEntry } from "../../client/browser/browserClient.ts";
 import { aclEntryIn, aclEntryText } from "../../core/changes/lineForm.ts";
 import type { Change } from "../../core/changes/treeChanges.ts";
-import { isSameAcl } from "../../core/changes/znodeWalk.ts";
+import { isSameAcl, type Znode } from "../../core/changes/znodeWalk.ts";
 import { nameText } from "../nameText.ts";
 import { login } from "../pageSession.ts";
 import { counted } from "../timeWords.ts";
-import { textIn, Tick, type Chore, type Plan } from "./choreDialog.tsx";
-import { changeLines, pathWords } from "./choreWords.ts";
-import { lostAccess } from "./lostAccess.ts";
+import { Tick, type Chore } from "./choreDialog.tsx";
+import { listPaths, truncate, type Line } from "./choreWords.ts";
+import { hasAuthEntry, lostAccess } from "./lostAccess.ts";
 import { isFixed } from "./marks.ts";
-import { readZnodes, type ZnodeMap } from "./readZnodes.ts";
+import { readZnodes } from "./readZnodes.ts";
 import { pageCodec } from "./transferChores.tsx";
 import type { Work } from "./work.ts";
-import { stepsOf } from "./writeSteps.ts";
+import { planChanges } from "./writeSteps.ts";
 
 /** Replaces the ACL of a znode, or also of all below it. `shown` is the one that the page shows. */
 export function aclChore(path: string, shown: readonly AclEntry[]): Chore {
   const before = shown.map(({ scheme, id, perms }) => `${scheme}:${id}:${perms}`).join("\n");
   return {
-    title: `Access to ${nameText(path)}`,
+    title: `Edit the ACL of ${nameText(path)}`,
     look: "Preview",
     isDangerous: true,
     fields: (
       <>
         <label>
-          Entries, one a line
+          Entries, one per line
           <textarea name="acl" rows={4} class="mono" spellcheck={false} defaultValue={before} />
         </label>
         <p class="faint">
-          Such as <code>world:anyone:r</code>, <code>ip:10.0.0.0/8:rw</code>,{" "}
-          <code>digest:bob:HASH:cdrwa</code>, or <code>auth::cdrwa</code> for your login. The letters: create
-          and delete children, read, write, and change this list.
+          Examples: <code>world:anyone:r</code>, <code>ip:10.0.0.0/8:rw</code>,{" "}
+          <code>digest:bob:HASH:cdrwa</code>, or <code>auth::cdrwa</code> for your login. Permissions: create,
+          delete, read, write, admin.
         </p>
-        <Tick name="below" words="Also for all below it" />
+        <Tick name="below" words="Recursive (also for all below it)" />
       </>
     ),
     async plan(form, work) {
-      const acl = aclIn(textIn(form, "acl"), before);
-      const closed: string[] = [];
-      const reach = form.has("below") ? { closed } : { names: () => [] };
-      const read = await readZnodes(work, [path], { depth: "acl", ...reach });
-      const plan = await planOf(work, read, acl, path);
-      const now = read.at(path)?.acl ?? acl;
-      const warnings = [...(plan.warnings ?? [])];
-      if (now.map(aclEntryText).join("\n") !== before && !isSameAcl(now, acl))
-        warnings.unshift(
-          `The ACL has changed since this form was opened. It is ${nameText(now.map(aclEntryText).join(", "))}`,
-        );
-      if (closed.length > 0)
-        warnings.push(`Closed to this session, and left with all below: ${pathWords(closed)}`);
-      return { ...plan, warnings };
+      const acl = aclIn(String(form.get("acl")), before);
+      const scan = (now: Work) => scanAcls(now, path, acl, form.has("below"));
+      const { read, different, closed } = await scan(work);
+      const lines = listPaths("Will skip # (and any children) that you cannot read", closed, "warning");
+      const current = read.at(path)?.acl ?? acl;
+      const items = current.map((entry) => nameText(aclEntryText(entry)));
+      if (current.map(aclEntryText).join("\n") !== before && !isSameAcl(current, acl))
+        lines.push({
+          text: "The ACL changed after you opened this form. It is now:",
+          items,
+          tone: "warning",
+        });
+      if (different.size === 0) return { lines: [...lines, { text: "Nothing to change." }] };
+      const changes = Array.from(different, ([each, { aversion }]): Change => {
+        return { kind: "acl", path: each, acl, version: aversion };
+      });
+      // Change children first, so that the remaining znodes stay reachable.
+      const plan = await planChanges(work, changes.reverse());
+      return {
+        lines: [...plan.lines, ...lines, ...(await describeLosses(work, different.values(), acl))],
+        steps: plan.steps,
+        action: `Change ${counted(changes.length, "ACL")}`,
+        async finish(now) {
+          const after = await scan(now);
+          // The server replaces `auth` entries, so only the version shows that they were written.
+          const missed = [...after.different].filter(
+            ([each, { aversion }]) => !hasAuthEntry(acl) || different.get(each)?.aversion !== aversion - 1,
+          );
+          const gaps = [
+            ...listPaths(
+              missedWarning,
+              missed.map(([each]) => each),
+              "bad",
+            ),
+            ...listPaths(
+              "Could not verify # (and any children) that you cannot read",
+              after.closed,
+              "warning",
+            ),
+          ];
+          const text = `Changed ${counted(changes.length, "ACL")}.`;
+          return [{ text, tone: gaps.length === 0 ? "good" : undefined }, ...gaps];
+        },
+      };
     },
   };
+}
+
+const missedWarning = "The new ACL is missing on #, created or changed after the preview. Preview again.";
+
+/** Reads the ACLs, and finds the znodes whose ACL differs from `acl`. */
+async function scanAcls(work: Work, root: string, acl: readonly ACL[], isRecursive: boolean) {
+  const closed: string[] = [];
+  const read = await readZnodes(work, [root], {
+    depth: "acl",
+    closed,
+    names: () => (isRecursive ? null : []),
+  });
+  // A recursive change of the root skips the reserved znodes.
+  const isSkipped = (path: string): boolean => root === "/" && path !== root && isFixed(path);
+  const different = [...read.all].filter(([path, znode]) => !isSameAcl(znode.acl, acl) && !isSkipped(path));
+  return { read, closed, different: new Map(different) };
 }
 
 /** Reads the entries of the form. Throws an Error that names the wrong line. */
@@ -63,46 +109,36 @@ function aclIn(text: string, before: string): ACL[] {
     const line = written.trim();
     if (line === "") return [];
     const entry = aclEntryIn(line);
-    if (entry === null) throw new Error(`Line ${i + 1}: write scheme:id:letters, as in world:anyone:r`);
+    if (entry === null) throw new Error(`Line ${i + 1}: use scheme:id:permissions, as in world:anyone:r`);
     const { scheme, id } = entry.id;
     // A password in place of its hash would lock its user out, and stand in the ACL.
     if (scheme === "digest" && !/^[^:]*:[\w+/]{22,}={0,2}$/.test(id ?? "") && !known.has(line))
-      throw new Error(
-        `Line ${i + 1}: a digest has the hash of name:password. Log in so, and write auth::cdrwa`,
-      );
+      throw new Error(`Line ${i + 1}: digest takes a hash, not a password. Log in and use auth::cdrwa`);
     return entry;
   });
-  if (acl.length === 0) throw new Error("An ACL needs an entry. world:anyone: lets nobody do anything");
+  if (acl.length === 0)
+    throw new Error("An ACL needs an entry. To deny all access, use world:anyone: without permissions");
   return acl;
 }
 
-async function planOf(work: Work, read: ZnodeMap, acl: readonly ACL[], root: string): Promise<Plan> {
-  const changes: Change[] = [];
+async function describeLosses(work: Work, znodes: Iterable<Znode>, acl: readonly ACL[]): Promise<Line[]> {
   const present = new Map<string, [readonly ACL[], number]>();
-  function* compare(): Generator<undefined> {
-    for (const [path, { acl: now, aversion }] of read.all) {
-      // What is below the root leaves out the server's own znodes.
-      if (isSameAcl(now, acl) || (root === "/" && path !== root && isFixed(path))) continue;
-      changes.push({ kind: "acl", path, acl, version: aversion });
+  function* count(): Generator<undefined> {
+    for (const { acl: now } of znodes) {
       const key = now.map(aclEntryText).join("\n");
       present.set(key, [now, (present.get(key)?.[1] ?? 0) + 1]);
       yield;
     }
   }
-  await work.gather(compare());
-  if (changes.length === 0) return { lines: ["There is nothing to change."] };
-  const reader = { identities: await work.identities(), digest: await ownDigest() };
-  const losses = lostAccess(present.values(), acl, reader);
-  const isLocked = acl.every(({ perms }) => (perms & Perms.ADMIN) === 0);
-  return {
-    lines: [...changeLines(changes), ...(losses.length === 0 ? ["Nobody loses access."] : [])],
-    warnings: isLocked
-      ? [...losses, "No entry has the letter a, so only a super user can undo this."]
-      : losses,
-    // Children come first, so that the way to what is left stays open.
-    steps: await stepsOf(work, changes.toReversed()),
-    action: `Change ${counted(changes.length, "ACL")}`,
-  };
+  await work.gather(count());
+  const items = lostAccess(present.values(), acl, {
+    identities: await work.identities(),
+    digest: await ownDigest(),
+  });
+  if (acl.every(({ perms }) => (perms & Perms.ADMIN) === 0))
+    items.unshift("No entry grants admin, so only a superuser can undo this.");
+  if (items.length === 0) return [{ text: "No permissions are revoked." }];
+  return [{ text: "Will revoke permissions", items: truncate(items, 20), tone: "warning" }];
 }
 
 /** Returns the id of the page's login as servers make it by default. Browsers hash only on secure pages. */

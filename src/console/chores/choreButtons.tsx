@@ -12,73 +12,65 @@ import { isFixed, mark, markedRoots, marks } from "./marks.ts";
 import { searchChore } from "./searchChore.tsx";
 import { exportChore, importChore } from "./transferChores.tsx";
 
-function button(words: string, chore: () => Chore): JSX.Element {
+function button(label: string, chore: () => Chore, style = "quiet"): JSX.Element {
   return (
-    <button type="button" onClick={() => openChore(chore())}>
-      {words}…
+    <button type="button" class={style} onClick={() => openChore(chore())}>
+      {label}…
     </button>
   );
 }
 
-/** The chores that take one znode or several. */
-function changing(paths: () => string[], isMarked: boolean): JSX.Element {
-  const end = isMarked ? " marked" : "";
-  return (
-    <>
-      {button(`Copy${end}`, () => copyChore("Copy", paths(), isMarked))}
-      {button(`Move${end}`, () => copyChore("Move", paths(), isMarked))}
-      {button(`Delete${end}`, () => deleteChore(paths()))}
-    </>
-  );
+export function AclButton({ path, acl }: { path: string; acl: readonly AclEntry[] }): JSX.Element | null {
+  return place.value.isReadOnly || isOwn(path) ? null : button("Access", () => aclChore(path, acl), "");
 }
 
-interface ChoreButtonsProps {
-  readonly path: string;
-  /** The ACL, or why it cannot be read. */
-  readonly acl: readonly AclEntry[] | string;
-}
-
-/** The chores of the chosen znode. */
-export function ChoreButtons({ path, acl }: ChoreButtonsProps): JSX.Element | null {
+/** The toolbar of the current znode. */
+export function ChoreButtons({ path }: { readonly path: string }): JSX.Element | null {
   if (isOwn(path)) return null;
-  const writes = !place.value.isReadOnly;
+  const canWrite = !place.value.isReadOnly;
+  const canMove = canWrite && !isFixed(path);
   const isMarked = marks.value.has(path);
   return (
-    <>
-      {writes && typeof acl !== "string" && button("Access", () => aclChore(path, acl))}
-      {writes && !isFixed(path) && changing(() => [path], false)}
+    <div class="chores-bar" role="group" aria-label="Actions">
       {button("Search", () => searchChore(path))}
+      {canMove && button("Copy", () => copyChore("Copy", [path], false))}
+      {canMove && button("Move", () => copyChore("Move", [path], false))}
       {button("Export", () => exportChore([path]))}
-      {writes && button("Import", importChore)}
+      {canWrite && button("Import", importChore)}
       {!isFixed(path) && (
         <button
           type="button"
+          class="quiet"
           aria-pressed={isMarked}
-          title="In the tree: Shift with Space, the arrows or a click"
+          title="In the tree: Shift+Space, Shift+arrow or Shift+click"
           onClick={() => mark([path], !isMarked)}
         >
-          Mark
+          Select
         </button>
       )}
-    </>
+      {canMove && button("Delete", () => deleteChore([path]), "destructive")}
+    </div>
   );
 }
 
-/** The chores of the marked znodes, while there are any. */
+/** The toolbar of the selected znodes, if there are any. */
 export function MarkedBar(): JSX.Element | null {
   if (marks.value.size === 0) return null;
-  const unmark = (): void => {
+  const canWrite = !place.value.isReadOnly;
+  const clear = (): void => {
     marks.value = new Set();
     focusChosen();
   };
   return (
-    <div class="chores-marked" role="group" aria-label="Marked znodes">
-      <strong role="status">{numberText(marks.value.size)} marked</strong>
-      {!place.value.isReadOnly && changing(markedRoots, true)}
-      {button("Export marked", () => exportChore(markedRoots()))}
-      <button type="button" onClick={unmark}>
-        Unmark
+    <div class="chores-bar chores-marked" role="group" aria-label="Selected znodes">
+      <strong role="status">{numberText(marks.value.size)} selected</strong>
+      {canWrite && button("Copy selected", () => copyChore("Copy", markedRoots(), true))}
+      {canWrite && button("Move selected", () => copyChore("Move", markedRoots(), true))}
+      {button("Export selected", () => exportChore(markedRoots()))}
+      <button type="button" class="quiet" onClick={clear}>
+        Clear selection
       </button>
+      {canWrite && button("Delete selected", () => deleteChore(markedRoots()), "destructive")}
     </div>
   );
 }

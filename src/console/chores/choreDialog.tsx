@@ -1,24 +1,24 @@
 import { signal } from "@preact/signals";
 import { render, type ComponentChildren, type JSX } from "preact";
 import { focusChosen } from "../pageRoute.ts";
-import { causeWords, stateLines } from "./choreWords.ts";
-import { Work } from "./work.ts";
-import { isPassing, writeSteps, type Step } from "./writeSteps.ts";
+import { isUnanswered } from "../submission.tsx";
+import { errorLine, type Line } from "./choreWords.ts";
+import { Halt, Work } from "./work.ts";
+import { stateLines, writeSteps, type Step } from "./writeSteps.ts";
 
-/** What a chore has found out, before it writes anything. */
+/** The preview of an operation, and the writes that it needs. */
 export interface Plan {
-  readonly lines: readonly string[];
-  readonly warnings?: readonly string[];
+  readonly lines: readonly Line[];
   readonly steps?: readonly Step[];
-  /** What the button says that writes the steps. */
+  /** The label of the button that writes the steps. */
   readonly action?: string;
-  /** What the reader can do if the server refuses a step after others. */
+  /** How to recover from a partial failure. */
   readonly advice?: string;
-  /** Is called when all is written. Returns what the dialog says then, or null if it closes. */
-  readonly finish?: () => string | null;
+  /** Runs after the last write, and reports what the plan missed. Null closes the dialog. */
+  readonly finish?: (work: Work) => Promise<readonly Line[] | null>;
 }
 
-/** A piece of daily work: a form, then a look at the server, then the writes that the reader agrees to. */
+/** A bulk operation: a form, a preview, and then the confirmed writes. */
 export interface Chore {
   readonly title: string;
   readonly fields: ComponentChildren;
@@ -31,15 +31,17 @@ export interface Chore {
 }
 
 interface Shown {
-  readonly lines?: readonly string[];
-  readonly warnings?: readonly string[] | undefined;
-  readonly cause?: string;
+  readonly lines?: readonly Line[];
   /** The plan that the main button writes, and what the button says. Without them, it makes a plan. */
   readonly plan?: Plan | undefined;
   readonly action?: string | undefined;
   /** Whether the reader has nothing left to cancel. */
   readonly isOver?: boolean;
 }
+
+const refresh = "Refresh preview";
+const resume = "Go on";
+const canResume = (error: unknown): boolean => error instanceof Halt || isUnanswered(error);
 
 const progressMs = 150;
 const keepPage = (event: Event): void => event.preventDefault();
@@ -90,30 +92,28 @@ class ChoreRun {
   async #look(fields: FormData, work: Work): Promise<Shown> {
     try {
       const plan = await work.run(() => this.chore.plan(fields, work));
-      const { lines, warnings, steps = [], action } = plan;
-      return steps.length === 0 ? { lines, warnings, isOver: true } : { lines, warnings, plan, action };
+      const { lines, steps = [], action } = plan;
+      return steps.length === 0 ? { lines, isOver: true } : { lines, plan, action };
     } catch (error) {
-      const reach = work.said !== "" && isPassing(error) ? `${work.said}, which are not all. ` : "";
-      return { cause: causeWords(error), lines: [`${reach}Nothing has changed.`] };
+      const isPartial = work.said !== "" && canResume(error);
+      return { lines: [errorLine(error), ...(isPartial ? [{ text: `${work.said} (incomplete).` }] : [])] };
     }
   }
 
   async #write(plan: Plan, work: Work): Promise<Shown | null> {
-    const { steps = [], advice = "Look again to see what is left.", finish } = plan;
+    const { steps = [], advice = "Refresh the preview to see what remains.", finish } = plan;
     addEventListener("beforeunload", keepPage);
     try {
-      await work.run(() => writeSteps(work, steps));
-      const last = finish === undefined ? "Done." : finish();
-      return last === null ? null : { lines: [last], isOver: true };
+      const lines = await work.run(() => writeSteps(work, steps).then(() => finish?.(work)));
+      return lines ? { lines, isOver: true } : null;
     } catch (error) {
-      const halted = { cause: causeWords(error), isOver: true };
-      const lines = stateLines(steps);
-      if (isPassing(error)) {
-        lines.push("Go on looks what the server has done, and writes the rest.");
-        return { ...halted, lines, plan, action: "Go on" };
+      const lines = [errorLine(error), ...stateLines(steps)];
+      if (canResume(error)) {
+        lines.push({ text: `“${resume}” checks which changes the server applied, and resumes.` });
+        return { lines, plan, action: resume, isOver: true };
       }
-      if (steps.some(({ state }) => state !== "todo")) lines.push(advice);
-      return { ...halted, lines, action: "Look again" };
+      if (steps[0].state !== "todo" && steps.at(-1)?.state !== "done") lines.push({ text: advice });
+      return { lines, action: refresh, isOver: true };
     } finally {
       removeEventListener("beforeunload", keepPage);
     }
@@ -146,8 +146,8 @@ export function openChore(chore: Chore): void {
 }
 
 function ChoreForm({ run }: { readonly run: ChoreRun }): JSX.Element {
-  const { title, fields, results, look = "Look again", isDangerous } = run.chore;
-  const { lines = [], warnings = [], cause, plan, action = look, isOver } = run.shown.value;
+  const { title, fields, results, look = refresh, isDangerous } = run.chore;
+  const { lines = [], plan, action = look, isOver } = run.shown.value;
   const progress = run.progress.value;
   return (
     <form
@@ -160,9 +160,7 @@ function ChoreForm({ run }: { readonly run: ChoreRun }): JSX.Element {
       }}
     >
       <h2>{title}</h2>
-      <fieldset disabled={progress !== null || (cause !== undefined && plan !== undefined)}>
-        {fields}
-      </fieldset>
+      <fieldset disabled={progress !== null || action === resume}>{fields}</fieldset>
       {progress !== null && (
         <label>
           {progress.said || "Working…"}
@@ -170,12 +168,17 @@ function ChoreForm({ run }: { readonly run: ChoreRun }): JSX.Element {
         </label>
       )}
       <div role="status" class="chores-lines">
-        {cause !== undefined && <p class="note bad">{cause}</p>}
-        {warnings.map((line) => (
-          <p class="note warning">{line}</p>
-        ))}
-        {lines.map((line) => (
-          <p>{line}</p>
+        {lines.map(({ text, tone = "", items }) => (
+          <div class={items === undefined ? `${tone && "note"} ${tone}` : `chores-list ${tone}`}>
+            <p>{text}</p>
+            {items && (
+              <ul>
+                {items.map((item) => (
+                  <li>{item}</li>
+                ))}
+              </ul>
+            )}
+          </div>
         ))}
       </div>
       {results}
@@ -196,7 +199,7 @@ function ChoreForm({ run }: { readonly run: ChoreRun }): JSX.Element {
   );
 }
 
-/** A box to tick, with its words. */
+/** A labeled checkbox. */
 export function Tick(props: { name: string; words: string; isOn?: boolean }): JSX.Element {
   return (
     <label class="chores-tick">
@@ -204,10 +207,4 @@ export function Tick(props: { name: string; words: string; isOn?: boolean }): JS
       {props.words}
     </label>
   );
-}
-
-/** Returns what a field of a form holds. */
-export function textIn(form: FormData, name: string): string {
-  const value = form.get(name);
-  return typeof value === "string" ? value : "";
 }

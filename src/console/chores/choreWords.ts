@@ -1,63 +1,76 @@
 import { ErrorCode } from "../../../protocol/errors.ts";
 import { ZooKeeperError } from "../../client/browser/browserClient.ts";
-import { lineByKind } from "../../core/changes/treeChanges.ts";
+import type { Change } from "../../core/changes/treeChanges.ts";
 import { errorText } from "../../core/thrown.ts";
 import { visibleText } from "../../core/visibleText.ts";
 import { nameText } from "../nameText.ts";
-import { counted } from "../timeWords.ts";
-import type { Named, Step } from "./writeSteps.ts";
+import { counted, numberText } from "../timeWords.ts";
 
-/** Returns the number of some znodes, the first paths and the last one. */
-export function pathWords(paths: readonly string[]): string {
-  const shown = paths.length > 5 ? [...paths.slice(0, 3), "…", ...paths.slice(-1)] : paths;
-  return `${counted(paths.length, "znode")}: ${shown.map((path) => (path === "…" ? path : nameText(path))).join(", ")}`;
+/** One entry of a preview or a result: a heading, and a list below it. */
+export interface Line {
+  readonly text: string;
+  readonly tone?: "good" | "warning" | "bad" | undefined;
+  readonly items?: readonly string[];
 }
 
-/** Returns the path of a single znode, or the number of several ones. */
+export type Named = Pick<Change, "kind" | "path">;
+
+/** Truncates a list, and counts the rest. */
+export function truncate(items: readonly string[], max: number): readonly string[] {
+  return items.length <= max + 1
+    ? items
+    : [...items.slice(0, max), `… ${numberText(items.length - max)} more`];
+}
+
+/** Lists paths, if there are any. The `#` in the text becomes their count, such as "2 znodes". */
+export function listPaths(text: string, paths: readonly string[], tone?: Line["tone"]): Line[] {
+  const items = truncate(paths, 5).map((item) => (item.startsWith("/") ? nameText(item) : item));
+  return paths.length === 0 ? [] : [{ text: text.replace("#", counted(paths.length, "znode")), tone, items }];
+}
+
+/** Returns the path of a single znode, or the number of znodes. */
 export function whichWords(paths: readonly string[]): string {
-  return paths.length === 1 ? nameText(paths[0]) : counted(paths.length, "marked znode");
+  return paths.length === 1 ? nameText(paths[0]) : counted(paths.length, "selected znode");
 }
 
-/** Returns a sentence for each kind of change, in the words of `zabra import`. */
-export function changeLines(changes: readonly Named[], subject = "This"): string[] {
-  return Object.entries(lineByKind).flatMap(([kind, words]) => {
+const textByKind = {
+  create: "create #",
+  set: "update the data of #",
+  acl: "change the ACL of #",
+  raise: "advance the sequence counter of #",
+  delete: "delete #",
+  ephemeral: "skip # (ephemeral)",
+  unseen: "ignore the container or TTL type of #",
+};
+
+/** Returns a list for each kind of change. */
+export function changeLines(changes: readonly Named[], prefix: string, tone?: Line["tone"]): Line[] {
+  return Object.entries(textByKind).flatMap(([kind, text]) => {
     const paths = changes.filter((change) => change.kind === kind).map(({ path }) => path);
-    return paths.length === 0 ? [] : `${subject} ${words} ${pathWords(paths)}`;
+    // Changes may run bottom-up, but a list reads better top-down.
+    return listPaths(`${prefix} ${text}`, paths.sort(), tone);
   });
 }
 
-/** Says what is written, what is not, and what nobody knows. */
-export function stateLines(steps: readonly Step[]): string[] {
-  if (steps.every(({ state }) => state === "todo")) return ["Nothing has changed."];
-  const subjects = { done: "Done", open: "Sent without an answer, so done or not", todo: "Not done" };
-  return Object.entries(subjects).flatMap(([state, subject]) =>
-    changeLines(
-      steps.flatMap((step) => (step.state === state ? step.changes : [])),
-      `${subject}: the part that`,
-    ),
-  );
-}
-
-const byOthers: Readonly<Partial<Record<number, string>>> = {
-  [ErrorCode.BADVERSION]: "changed",
-  [ErrorCode.NODEEXISTS]: "created",
-  [ErrorCode.NOTEMPTY]: "created a child of",
+const causeByCode: Readonly<Partial<Record<number, string>>> = {
+  [ErrorCode.BADVERSION]: "was modified after the preview",
+  [ErrorCode.NODEEXISTS]: "was created after the preview",
+  [ErrorCode.NOTEMPTY]: "has children that you cannot list, or that are newer than the preview",
+  [ErrorCode.NOAUTH]: "is protected by an ACL. Log in as a user with permission",
+  [ErrorCode.INVALIDACL]: "cannot have this ACL: a scheme or ID is invalid, or auth is used without a login",
 };
 
-/** Says why a chore has ended. */
-export function causeWords(error: unknown): string {
-  const text = visibleText(errorText(error), "\n");
-  if (!(error instanceof ZooKeeperError)) return `${text}.`;
-  const { code, path } = error;
-  const deed = byOthers[code];
-  if (deed !== undefined) return `Somebody has ${deed} ${nameText(path)} meanwhile.`;
-  if (code === ErrorCode.NOTREADONLY) return "The server takes no changes from this page now.";
-  if (code === ErrorCode.CONNECTIONLOSS) return `The connection is lost (${text}).`;
-  if (code === ErrorCode.INVALIDACL)
-    return `The server refuses the ACL for ${nameText(path)}: it knows no such scheme or id, or auth has no login.`;
-  return code === ErrorCode.NOAUTH ? `${text}. Log in as somebody who may.` : `${text}.`;
+/** Explains why an operation failed. */
+export function errorLine(error: unknown): Line {
+  let text = visibleText(errorText(error), "\n");
+  if (error instanceof ZooKeeperError) {
+    const { code, path } = error;
+    if (code in causeByCode) text = `${nameText(path)} ${causeByCode[code]}`;
+    if (code === ErrorCode.NOTREADONLY) text = "The server is read-only";
+    if (code === ErrorCode.CONNECTIONLOSS) text = `Connection lost (${text})`;
+  }
+  return { text: `${text}.`, tone: "bad" };
 }
 
-/** No server tells a client these kinds. */
-export const kindsNote =
-  "Containers and znodes with a TTL become plain ones: servers do not show which they are.";
+/** The stat of a znode does not reveal these types. */
+export const kindsNote = "Container and TTL znodes become persistent.";

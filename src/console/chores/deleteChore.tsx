@@ -1,16 +1,14 @@
-import { OpCode } from "../../../protocol/opcodes.ts";
 import { BadVersionError, NoNodeError } from "../../client/browser/browserClient.ts";
-import { unless } from "../../client/unless.ts";
 import type { Change } from "../../core/changes/treeChanges.ts";
-import { createdOf } from "../../core/changes/znodeWalk.ts";
+import { createdOf, pathsAbove } from "../../core/changes/znodeWalk.ts";
 import { parentOf } from "../nameText.ts";
 import { chooseZnode, chosenPath } from "../pageRoute.ts";
 import { counted } from "../timeWords.ts";
 import { Tick, type Chore } from "./choreDialog.tsx";
-import { changeLines, pathWords, whichWords } from "./choreWords.ts";
+import { listPaths, whichWords } from "./choreWords.ts";
 import { mark, marks } from "./marks.ts";
 import { readZnodes, type ZnodeMap } from "./readZnodes.ts";
-import { stepsOf, type Guard } from "./writeSteps.ts";
+import { planChanges, type Guard } from "./writeSteps.ts";
 
 /**
  * Lets a znode go only as it was read. A deletion compares the version alone, which says nothing of the ACL, of
@@ -20,9 +18,9 @@ export function asRead(read: ZnodeMap, { mayBeGone = false, mayDiffer = false })
   return async (work, path) => {
     const znode = read.at(path);
     if (znode === undefined) return true;
-    const found = work.read(OpCode.exists, path);
-    const stat = (await (mayBeGone ? found.catch(unless(NoNodeError, null)) : found))?.stat;
-    if (stat === undefined) return false;
+    const stat = await work.stat(path);
+    if (stat === null && mayBeGone) return false;
+    if (stat === null) throw new NoNodeError(path);
     const { mzxid, aversion, created } = znode;
     if (mayDiffer || (stat.mzxid === mzxid && stat.aversion === aversion && createdOf(stat) === created))
       return true;
@@ -33,18 +31,20 @@ export function asRead(read: ZnodeMap, { mayBeGone = false, mayDiffer = false })
 /** Takes the marks from znodes that are gone, and from all below them. Returns the one that was shown. */
 export function forget(paths: readonly string[]): string | undefined {
   const gone = new Set(paths);
-  const rootOf = (path: string): string | undefined =>
-    gone.has(path) ? path : path === "/" ? undefined : rootOf(parentOf(path));
+  const rootOf = (path: string) => [...pathsAbove(path), path].find((each) => gone.has(each));
   mark([...marks.value].filter(rootOf), false);
   return rootOf(chosenPath.value);
 }
 
-/** Deletes znodes with all below them. Nothing goes that the question has not counted. */
+const lockWarning =
+  "Includes # owned by live sessions (ephemeral). Deleting a held lock or leader znode lets a second client take it.";
+
+/** Deletes subtrees, but no znode that the preview did not count. */
 export function deleteChore(paths: readonly string[]): Chore {
   return {
     title: `Delete ${whichWords(paths)}?`,
     isDangerous: true,
-    fields: <Tick name="anyway" words="Also if somebody changes their data meanwhile" />,
+    fields: <Tick name="anyway" words="Delete even if the data changes after this preview" />,
     async plan(form, work) {
       const mayDiffer = form.has("anyway");
       const closed: string[] = [];
@@ -55,14 +55,20 @@ export function deleteChore(paths: readonly string[]): Chore {
       });
       if (changes.length === 0) {
         forget(paths);
-        return { lines: ["Nothing is left to delete."] };
+        return { lines: [{ text: "Nothing to delete." }] };
       }
+      const { lines, steps } = await planChanges(work, changes, asRead(read, { mayBeGone: true, mayDiffer }));
+      const ephemerals = [...read.all.keys()].filter((path) => !read.lasts(path));
       return {
-        lines: [...changeLines(changes.toReversed()), "Nobody can undo this."],
-        warnings: closed.length === 0 ? [] : [`Nobody can tell what is in or below ${pathWords(closed)}`],
-        steps: await stepsOf(work, changes, asRead(read, { mayBeGone: true, mayDiffer })),
+        lines: [
+          ...lines,
+          ...listPaths(lockWarning, ephemerals, "warning"),
+          ...listPaths("No read permission for #. Any children will block the deletion.", closed, "warning"),
+          { text: "This cannot be undone." },
+        ],
+        steps,
         action: changes.length === 1 ? "Delete" : `Delete ${counted(changes.length, "znode")}`,
-        finish() {
+        async finish() {
           const shown = forget(paths);
           if (shown !== undefined) chooseZnode(parentOf(shown), { replace: true });
           return null;

@@ -25,7 +25,7 @@ export async function unpacked(
     pull: (into) => (at < bytes.length ? into.enqueue(bytes.slice(at, (at += pieceBytes))) : into.close()),
   });
   const reader = pieces.pipeThrough(new DecompressionStream("gzip")).getReader();
-  const parts: Uint8Array[] = [];
+  const parts: BlobPart[] = [];
   let length = 0;
   let sinceMs = performance.now();
   try {
@@ -40,9 +40,7 @@ export async function unpacked(
   } catch {
     return "damaged";
   }
-  const all = new Uint8Array(length);
-  parts.reduce((offset, part) => (all.set(part, offset), offset + part.length), 0);
-  return all;
+  return bytesIn(new Blob(parts));
 }
 
 /** What the data of one znode may be when they are unpacked. */

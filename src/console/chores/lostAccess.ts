@@ -1,30 +1,24 @@
+import { Perms } from "../../../protocol/flags.ts";
 import type { ACL } from "../../../protocol/records/client.ts";
 import { permsText } from "../../core/auth/aclText.ts";
 import { ipProvider } from "../../core/auth/providers/ipProvider.ts";
-import { nameText } from "../nameText.ts";
+import type { Change } from "../../core/changes/treeChanges.ts";
+import { nameText, parentOf } from "../nameText.ts";
 import { counted } from "../timeWords.ts";
 
-const words: Readonly<Record<string, string>> = {
-  r: "read",
-  w: "write",
-  c: "create children",
-  d: "delete children",
-  a: "change this list",
-};
+const permissionNames = ["create", "delete", "read", "write", "admin"];
 
-/** Says who an entry of an ACL is about. */
-export function whoWords({ scheme, id }: { readonly scheme: string; readonly id: string }): string {
-  if (scheme === "world") return "Anyone";
-  // After the colon comes a hash of the password, which tells a reader nothing.
-  return nameText(scheme === "digest" ? id.split(":")[0] : `${scheme} ${id}`);
+/** Formats the identity of an ACL entry, without the password hash of a digest. */
+export function whoWords({ scheme, id }: ACL["id"]): string {
+  return nameText(`${scheme}:${scheme === "digest" ? id?.split(":")[0] : id}`);
 }
 
-/** Says what letters of `cdrwa` let somebody do. */
+/** Spells out letters of `cdrwa`. */
 export function permissionWords(letters: string): string {
-  if (letters.length === Object.keys(words).length) return "do everything";
-  const allowed = Object.keys(words).flatMap((letter) => (letters.includes(letter) ? [words[letter]] : []));
-  return allowed.length === 0 ? "do nothing" : new Intl.ListFormat("en").format(allowed);
+  return permissionNames.filter((name) => letters.includes(name[0])).join(", ") || "none";
 }
+
+export const hasAuthEntry = (acl: readonly ACL[]): boolean => acl.some(({ id }) => id.scheme === "auth");
 
 /** Who changes an ACL. */
 export interface Reader {
@@ -34,10 +28,45 @@ export interface Reader {
   readonly digest: string | null;
 }
 
-/** Sentences about others that are shown. */
-const linesMax = 20;
-
 const keyOf = ({ id }: ACL): string => `${id.scheme}:${id.id}`;
+
+const permsOf = (acl: readonly ACL[]): number => acl.reduce((sum, { perms }) => sum | perms, 0);
+
+/** Returns the entries that may apply to a session. `whoAmI` omits the hash of a digest. */
+function findOwnEntries(acl: readonly ACL[], identities: Reader["identities"]): ACL[] {
+  return acl.filter(
+    ({ id: { scheme, id } }) =>
+      scheme === "world" ||
+      identities.some((own) => {
+        if (scheme === "auth") return own.scheme !== "ip";
+        if (scheme !== own.scheme || id === null) return false;
+        return scheme === "ip"
+          ? ipProvider.matches(own.id, id)
+          : own.id === (scheme === "digest" ? id.split(":")[0] : id);
+      }),
+  );
+}
+
+/** Lets the session fill new parents whose ACL would forbid that, and sets their real ACL afterward. */
+export function withTemporaryAcls(changes: readonly Change[], identities: Reader["identities"]): Change[] {
+  if (identities.length === 0 || identities.some(({ scheme }) => scheme === "super")) return [...changes];
+  const id = identities.some(({ scheme }) => scheme !== "ip") ? { scheme: "auth", id: "" } : identities[0];
+  const needs = new Map<string, number>();
+  for (const { kind, path } of changes)
+    if (kind === "raise") needs.set(path, Perms.CREATE | Perms.DELETE);
+    else if (kind === "create" && !needs.has(parentOf(path))) needs.set(parentOf(path), Perms.CREATE);
+  const restores: Change[] = [];
+  const creates = changes.map((change) => {
+    const { path } = change;
+    const need = needs.get(path);
+    if (change.kind !== "create" || need === undefined) return change;
+    const { acl } = change.znode;
+    if (acl.length === 0 || (need & ~permsOf(findOwnEntries(acl, identities))) === 0) return change;
+    restores.push({ kind: "acl", path, acl, version: 0 });
+    return { ...change, znode: { ...change.znode, acl: [...acl, { id, perms: need | Perms.ADMIN }] } };
+  });
+  return creates.concat(restores);
+}
 
 /**
  * Says who loses what if znodes get another ACL, the reader first. In doubt it names a loss.
@@ -53,25 +82,15 @@ export function lostAccess(
   for (const entry of next) granted.set(keyOf(entry), (granted.get(keyOf(entry)) ?? 0) | entry.perms);
   const toAll = granted.get("world:anyone") ?? 0;
   const isSuper = identities.some(({ scheme }) => scheme === "super");
-  const mayBeMine = ({ id: { scheme, id } }: ACL): boolean =>
-    scheme === "world" ||
-    identities.some((own) => {
-      if (scheme === "auth") return own.scheme !== "ip";
-      if (scheme !== own.scheme || id === null) return false;
-      return scheme === "ip"
-        ? ipProvider.matches(own.id, id)
-        : own.id === (scheme === "digest" ? id.split(":")[0] : id);
-    });
-  const permsOf = (acl: readonly ACL[]): number => acl.reduce((sum, { perms }) => sum | perms, 0);
-  const mine = next.filter(mayBeMine);
+  const mine = findOwnEntries(next, identities);
   const [own, others] = [new Map<string, number>(), new Map<string, number>()];
   for (const [acl, count] of present) {
     const note = (into: Map<string, number>, who: string, lost: number): void => {
       if (permsText(lost) === "") return;
-      const line = `${who} the right to ${permissionWords(permsText(lost))}`;
+      const line = `${who} ${permissionWords(permsText(lost))}`;
       into.set(line, (into.get(line) ?? 0) + count);
     };
-    const mineBefore = acl.filter(mayBeMine);
+    const mineBefore = findOwnEntries(acl, identities);
     // A digest with the reader's name may have the hash of another password.
     const isSure = (entry: ACL): boolean =>
       entry.id.scheme !== "digest" ||
@@ -79,20 +98,13 @@ export function lostAccess(
       (digest === null && mineBefore.some((before) => keyOf(before) === keyOf(entry)));
     const lost = permsOf(mineBefore) & ~permsOf(mine.filter(isSure));
     const mayKeep = (lost & permsOf(mine)) !== 0;
-    if (!isSuper)
-      note(own, mayKeep ? "Unless the hash is that of your password, you lose" : "You lose", lost);
+    if (!isSuper) note(own, mayKeep ? "Unless the hash matches your password, you lose" : "You lose", lost);
     for (const entry of acl) {
       const { scheme, id } = entry.id;
       const byLogin = scheme === "digest" && id === digest ? (granted.get("auth:") ?? 0) : 0;
-      const who =
-        scheme === "world" ? "Anyone without an entry" : whoWords({ scheme: scheme ?? "", id: id ?? "" });
+      const who = scheme === "world" ? "Everyone else" : whoWords(entry.id);
       note(others, `${who} loses`, entry.perms & ~(toAll | byLogin | (granted.get(keyOf(entry)) ?? 0)));
     }
   }
-  const lines = [...own, ...others].map(([line, count]) => `${line} at ${counted(count, "znode")}.`);
-  if (lines.length <= linesMax) return lines;
-  return [
-    ...lines.slice(0, linesMax),
-    `There are ${counted(lines.length - linesMax, "more loss", "more losses")}.`,
-  ];
+  return [...own, ...others].map(([line, count]) => `${line} on ${counted(count, "znode")}.`);
 }

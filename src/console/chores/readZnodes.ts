@@ -1,7 +1,7 @@
 import { OpCode } from "../../../protocol/opcodes.ts";
 import type { Stat } from "../../../protocol/records/client.ts";
 import { NoAuthError, NoNodeError } from "../../client/browser/browserClient.ts";
-import { isOwn } from "../../core/changes/ownPaths.ts";
+import { isCount, isOwn } from "../../core/changes/ownPaths.ts";
 import { createdOf, emptyZnode, isHiddenAcl, type Znode, type Znodes } from "../../core/changes/znodeWalk.ts";
 import { childPath, nameOf, parentOf } from "../nameText.ts";
 import { counted, sizeWords } from "../timeWords.ts";
@@ -14,8 +14,8 @@ export const bytesMax = 256e6;
 /** Returns the refusal of what is beyond the bounds. */
 export function tooMuch(): Error {
   return new Error(
-    `A page takes up to ${counted(znodesMax, "znode")} and ${sizeWords(bytesMax)} at once. ` +
-      "Choose a part, or use zabra shell, zabra export or zabra import",
+    `The console handles up to ${counted(znodesMax, "znode")} and ${sizeWords(bytesMax)} at once. ` +
+      "Choose a subtree, or use zabra shell, zabra export or zabra import",
   );
 }
 
@@ -82,7 +82,7 @@ export async function visit(
       if (error instanceof NoAuthError && closed !== undefined) closed.push(path);
       else if (!(error instanceof NoNodeError)) throw error;
     }
-    work.said = `Looked at ${counted(++count, "znode")}`;
+    work.said = `Scanned ${counted(++count, "znode")}`;
     if (hasEnough()) paths.length = 0;
     else if (count > znodesMax || bytes > bytesMax) throw tooMuch();
   });
@@ -115,7 +115,7 @@ export async function readZnodes(
     const acl = access?.acl ?? [];
     // Written back, such an ACL would lock its owners out.
     if (isHiddenAcl(acl) && !isSuper)
-      throw new NoAuthError(path, `${path}: the server hides a part of the ACL from this session`);
+      throw new NoAuthError(path, `${path}: reading the full ACL needs the admin permission`);
     const wanted = stat.numChildren === 0 ? [] : (names?.(path) ?? null);
     const listed = wanted === null ? await work.read(OpCode.getChildren2, path) : null;
     const data = content?.data ?? null;
@@ -126,6 +126,16 @@ export async function readZnodes(
   };
   await visit(work, roots, at, closed);
   return found;
+}
+
+/** Returns the persistent znodes that were created, modified or deleted since `read` was read. */
+export async function findChanged(work: Work, roots: readonly string[], read: ZnodeMap): Promise<string[]> {
+  const now = await readZnodes(work, roots, { depth: "stat" });
+  return [...new Set([...now.all.keys(), ...read.all.keys()])].filter((path) => {
+    const [before, after] = [read.at(path), now.at(path)];
+    const isSame = before?.mzxid === after?.mzxid && before?.aversion === after?.aversion;
+    return !isSame && !isCount(path) && (read.lasts(path) || now.lasts(path));
+  });
 }
 
 function znodeOf({ version, mzxid, ephemeralOwner }: Stat): ReadZnode {

@@ -5,8 +5,8 @@ import { visibleText } from "../../core/visibleText.ts";
 import { nameOf, nameText } from "../nameText.ts";
 import { hrefOfZnode } from "../pageRoute.ts";
 import { counted } from "../timeWords.ts";
-import { textIn, Tick, type Chore } from "./choreDialog.tsx";
-import { pathWords } from "./choreWords.ts";
+import { Tick, type Chore } from "./choreDialog.tsx";
+import { listPaths } from "./choreWords.ts";
 import { isGzip, unpacked, unpackedBytesMax } from "./gzip.ts";
 import { visit } from "./readZnodes.ts";
 
@@ -25,7 +25,7 @@ interface Hit {
 export function searchChore(root: string): Chore {
   const hits = signal<readonly Hit[]>([]);
   const Hits = (): JSX.Element => (
-    <ul class="chores-hits" aria-label="Found" hidden={hits.value.length === 0}>
+    <ul class="chores-hits" aria-label="Results" hidden={hits.value.length === 0}>
       {hits.value.map(({ path, around }) => (
         <li key={path}>
           <a href={hrefOfZnode(path)} onClick={leave}>
@@ -37,7 +37,7 @@ export function searchChore(root: string): Chore {
     </ul>
   );
   return {
-    title: `Search below ${nameText(root)}`,
+    title: `Search in ${nameText(root)}`,
     look: "Search",
     fields: (
       <>
@@ -45,12 +45,12 @@ export function searchChore(root: string): Chore {
           Text
           <input name="text" required autocomplete="off" spellcheck={false} />
         </label>
-        <Tick name="data" words="Also in the data" isOn />
+        <Tick name="data" words="Search data as well as names" isOn />
       </>
     ),
     results: <Hits />,
     async plan(form, work) {
-      const wanted = new RegExp(textIn(form, "text").replace(/[\\^$.*+?()[\]{}|]/g, "\\$&"), "iu");
+      const wanted = new RegExp(String(form.get("text")).replace(/[\\^$.*+?()[\]{}|]/g, "\\$&"), "iu");
       const closed: string[] = [];
       const packedOnes: string[] = [];
       const isFull = (): boolean => hits.value.length >= hitsMax;
@@ -79,13 +79,14 @@ export function searchChore(root: string): Chore {
         return [children?.sort() ?? [], bytes];
       };
       await visit(work, [root], at, closed, isFull);
-      const warnings = [
-        isFull() &&
-          `The search ends at ${counted(hitsMax, "znode")}. A longer text or a deeper path finds fewer.`,
-        closed.length > 0 && `This session may not look into or below ${pathWords(closed)}`,
-        packedOnes.length > 0 && `Too large to unpack: ${pathWords(packedOnes)}`,
-      ].filter((line) => line !== false);
-      return { lines: [`${work.said}, and found ${hits.value.length}.`], warnings };
+      const limit = isFull() ? " The search stopped at this limit. Narrow it to see the rest." : "";
+      return {
+        lines: [
+          { text: `${work.said}, found ${counted(hits.value.length, "match", "matches")}.${limit}` },
+          ...listPaths("Skipped # without read permission", closed, "warning"),
+          ...listPaths("Skipped # too large to decompress", packedOnes, "warning"),
+        ],
+      };
     },
   };
 }

@@ -2,16 +2,17 @@ import { exportLines } from "../../core/changes/exportLines.ts";
 import { LineError, type ByteCodec } from "../../core/changes/lineForm.ts";
 import { LineTree } from "../../core/changes/lineTree.ts";
 import { quotaRoot, withQuotas } from "../../core/changes/ownPaths.ts";
-import { changesTo, type Wanted } from "../../core/changes/treeChanges.ts";
+import { changesTo, type Change, type Wanted } from "../../core/changes/treeChanges.ts";
 import { emptyZnode } from "../../core/changes/znodeWalk.ts";
 import { nameOf, nameText } from "../nameText.ts";
 import { counted } from "../timeWords.ts";
 import { Tick, type Chore } from "./choreDialog.tsx";
-import { changeLines, kindsNote, whichWords } from "./choreWords.ts";
+import { changeLines, kindsNote, listPaths, whichWords, type Line } from "./choreWords.ts";
 import { bytesIn, isGzip, packed, unpacked } from "./gzip.ts";
-import { bytesMax, readZnodes, tooMuch, ZnodeMap, znodesMax } from "./readZnodes.ts";
+import { hasAuthEntry } from "./lostAccess.ts";
+import { bytesMax, findChanged, readZnodes, tooMuch, ZnodeMap, znodesMax } from "./readZnodes.ts";
 import type { Work } from "./work.ts";
-import { stepsOf } from "./writeSteps.ts";
+import { planChanges } from "./writeSteps.ts";
 
 /** Bytes and text for the lines of an export, by the means of a browser. */
 export const pageCodec: ByteCodec = {
@@ -54,21 +55,22 @@ export function exportChore(paths: readonly string[]): Chore {
     look: "Export",
     fields: (
       <>
-        <p>The file has a line of JSON for each znode, with all below and their quotas. {kindsNote}</p>
-        <Tick name="gzip" words="Pack it with gzip" />
+        <p>Downloads the subtree and its quotas as JSON Lines. {kindsNote}</p>
+        <Tick name="gzip" words="Compress with gzip" />
       </>
     ),
     async plan(form, work) {
-      const tree = await readZnodes(work, paths.flatMap(withQuotas), { depth: "data" });
+      const roots = paths.flatMap(withQuotas);
+      const tree = await readZnodes(work, roots, { depth: "data" });
       const gone = paths.find((path) => !tree.has(path));
-      if (gone !== undefined) throw new Error(`There is no znode ${nameText(gone)}`);
-      const leftOut: { kind: "ephemeral"; path: string }[] = [];
-      const note = (path: string): void => void leftOut.push({ kind: "ephemeral", path });
+      if (gone !== undefined) throw new Error(`${nameText(gone)} does not exist`);
+      const stale = await findChanged(work, roots, tree);
+      const skipped: string[] = [];
       let count = 0;
       function* parts(): Generator<Blob> {
         let text = "";
         for (const path of paths)
-          for (const line of exportLines(tree, path, note, pageCodec)) {
+          for (const line of exportLines(tree, path, (each) => void skipped.push(each), pageCodec)) {
             count++;
             text += `${line}\n`;
             if (text.length < partLength) continue;
@@ -80,9 +82,16 @@ export function exportChore(paths: readonly string[]): Chore {
       const file = new Blob(await work.gather(parts()));
       const stem = paths.length === 1 && paths[0] !== "/" ? nameOf(paths[0]) : "znodes";
       const name = `${stem}.jsonl${form.has("gzip") ? ".gz" : ""}`;
-      saveFile(form.has("gzip") ? await packed(file) : file, name);
-      const saved = `The browser saves ${counted(count, "znode")} as ${nameText(name)}.`;
-      return { lines: [saved], warnings: changeLines(leftOut) };
+      const content = form.has("gzip") ? await packed(file) : file;
+      work.check();
+      saveFile(content, name);
+      return {
+        lines: [
+          { text: `Exported ${counted(count, "znode")} to ${nameText(name)}.`, tone: "good" },
+          ...listPaths("Not a consistent snapshot: # changed during the export.", stale, "warning"),
+          ...listPaths("Skipped # (ephemeral)", skipped),
+        ],
+      };
     },
   };
 }
@@ -94,22 +103,30 @@ export function importChore(): Chore {
     look: "Preview",
     fields: (
       <label>
-        File of an export, plain or gzip. Its lines name the paths, and other znodes stay as they are.
+        Export file (JSON Lines, plain or gzip)
         <input type="file" name="file" required />
+        <small class="faint">Only the paths in the file are created or updated.</small>
       </label>
     ),
     async plan(form, work) {
       const wanted = await wantedBy(work, form.get("file"));
       const names = (path: string): string[] => wanted.tree.namesAt(path);
-      const present = await readZnodes(work, ["/"], { depth: "data", names });
-      const changes = await work.gather(changesTo(wanted, present));
-      const steps = await stepsOf(work, changes);
-      const lines = changeLines(changes);
-      return {
-        lines: steps.length === 0 ? [...lines, "There is nothing to change."] : lines,
-        steps,
-        action: "Import",
+      const compare = async (now: Work): Promise<Change[]> =>
+        now.gather(changesTo(wanted, await readZnodes(now, ["/"], { depth: "data", names })));
+      const { lines, steps } = await planChanges(work, await compare(work));
+      if (steps.length === 0) lines.push({ text: "Nothing to change." });
+      const finish = async (now: Work): Promise<Line[]> => {
+        // The server replaces `auth` entries, so those ACLs never match the file.
+        const stale = (await compare(now)).filter((change) =>
+          change.kind === "acl"
+            ? !hasAuthEntry(change.acl)
+            : change.kind === "create" || change.kind === "set",
+        );
+        return stale.length === 0
+          ? [{ text: "Import complete.", tone: "good" }]
+          : changeLines(stale, "Changed after the preview. Import again to", "warning");
       };
+      return { lines, steps, action: "Import", finish };
     },
   };
 }
@@ -123,7 +140,7 @@ function lineText(line: Uint8Array): string {
   try {
     return decoder.decode(line);
   } catch {
-    throw new LineError("it is no UTF-8; save the file as UTF-8");
+    throw new LineError("invalid UTF-8; save the file as UTF-8");
   }
 }
 
@@ -134,7 +151,7 @@ async function wantedBy(work: Work, file: unknown): Promise<Wanted> {
   const stored = await bytesIn(file);
   const content = isGzip(stored) ? await unpacked(stored, bytesMax) : stored;
   if (content === "too large") throw tooMuch();
-  if (content === "damaged") throw new Error(`${file.name} is gzip, but damaged or not complete`);
+  if (content === "damaged") throw new Error(`${file.name} is a corrupt or truncated gzip file`);
   const tree = new ZnodeMap();
   for (const path of ["/", "/zookeeper", quotaRoot]) tree.put(path, emptyZnode);
   const found = new LineTree(tree, pageCodec);

@@ -1,12 +1,15 @@
 import { effect } from "@preact/signals";
 import { OpCode } from "../../../protocol/opcodes.ts";
+import type { Stat } from "../../../protocol/records/client.ts";
 import type { AnyCall, AskedType, RecordOf, ReplyOf } from "../../client/call.ts";
+import { fullPath } from "../../client/chroot.ts";
 import { sessionOf } from "../../client/zooKeeper.ts";
-import { UnimplementedError } from "../../client/browser/browserClient.ts";
+import { NoNodeError, UnimplementedError } from "../../client/browser/browserClient.ts";
 import { unless } from "../../client/unless.ts";
+import { place } from "../pagePlace.ts";
 import { connection, zk } from "../pageSession.ts";
 
-/** Ends a piece of work that can go on later: the reader has stopped it, or the connection is lost. */
+/** Interrupts an operation that can be resumed. A write that fails with it was not sent. */
 export class Halt extends Error {}
 
 /** Time after which the page has its turn. */
@@ -16,12 +19,22 @@ export const lanes = 100;
 
 const isUp = (state?: string): boolean => state === "connected" || state === "read-only";
 
+/** Adds the chroot of `zabra console` to the paths of a request, which the raw session does not do. */
+function withChroot<T extends object>(request: T): T {
+  const chroot = place.peek().gateway?.chroot ?? "";
+  if (chroot === "") return request;
+  if (Array.isArray(request)) return request.map((op) => ({ ...op, record: withChroot(op.record) })) as T;
+  return "path" in request ? { ...request, path: fullPath(String(request.path), chroot) } : request;
+}
+
 /** One run of a chore: it asks the server, says how far it is, and can be stopped. */
 export class Work {
   /** How far it is, in words. */
   said = "";
   /** How far it is, from 0 to 1, if anybody knows. */
   share: number | undefined;
+  /** The zxid of the latest response. */
+  lastZxid = 0n;
   readonly #open = new Set<AnyCall>();
   #halt: Halt | null = null;
   #sinceMs = performance.now();
@@ -37,7 +50,7 @@ export class Work {
     }
     // A request that waits for a connection must not be sent when nobody looks any more.
     const end = effect(() => {
-      if (!isUp(connection.value.state)) this.#cut("The connection is lost", () => true);
+      if (!isUp(connection.value.state)) this.stop("Connection lost");
     });
     try {
       return await job();
@@ -48,14 +61,10 @@ export class Work {
     }
   }
 
-  /** Sends nothing more. Writes that are on their way get their answers. */
-  stop(): void {
-    this.#cut("Stopped", ({ isRepeatable }) => isRepeatable);
-  }
-
-  #cut(why: string, fails: (call: AnyCall) => boolean): void {
+  /** Sends nothing more, not even queued writes. Writes in flight still get their responses. */
+  stop(why = "Stopped"): void {
     this.#halt = new Halt(why);
-    for (const call of this.#open) if (fails(call)) call.fail(this.#halt);
+    for (const call of this.#open) if (call.isRepeatable || !call.wasSent) call.fail(this.#halt);
   }
 
   /** Throws a `Halt` if the work has to end. */
@@ -70,11 +79,13 @@ export class Work {
     record: RecordOf<Type>,
   ): Promise<ReplyOf<Type>> {
     this.check();
-    if (zk.value === null) throw new Halt("There is no session");
-    const call = sessionOf(zk.value).ask(type, path, record);
+    if (zk.value === null) throw new Halt("Not connected");
+    const call = sessionOf(zk.value).ask(type, path, withChroot(record));
     this.#open.add(call);
     try {
-      return (await call.answer).body;
+      const { body, zxid } = await call.answer;
+      this.lastZxid = zxid;
+      return body;
     } finally {
       this.#open.delete(call);
     }
@@ -83,6 +94,10 @@ export class Work {
   /** Sends one of the reads that take a path alone. */
   read<Type extends Read>(type: Type, path: string): Promise<ReplyOf<Type>> {
     return this.ask(type, path, { path, watch: false } as RecordOf<Type>);
+  }
+
+  async stat(path: string): Promise<Stat | null> {
+    return (await this.read(OpCode.exists, path).catch(unless(NoNodeError, null)))?.stat ?? null;
   }
 
   /** Resolves with the identities of the session, or with none if the server is too old to tell. */

@@ -1,53 +1,58 @@
-import { ErrorCode } from "../../../protocol/errors.ts";
 import { OpCode } from "../../../protocol/opcodes.ts";
 import type { MultiRequestOp } from "../../../protocol/records/multiRecords.ts";
-import { NoNodeError, ZooKeeperError } from "../../client/browser/browserClient.ts";
+import { NoAuthError, NoNodeError } from "../../client/browser/browserClient.ts";
 import { throwRefusal } from "../../client/multiForm.ts";
 import { unless } from "../../client/unless.ts";
 import { raisesMax, transactionBytesMax } from "../../core/changes/copyChanges.ts";
 import { isSameData } from "../../core/changes/dataText.ts";
 import { bytesOf, opBatches } from "../../core/changes/opBatches.ts";
+import { isCount } from "../../core/changes/ownPaths.ts";
 import { opsOf, requestBytesMax, type Change } from "../../core/changes/treeChanges.ts";
 import { isHiddenAcl, isSameAcl } from "../../core/changes/znodeWalk.ts";
+import { parentOf } from "../nameText.ts";
+import { isUnanswered } from "../submission.tsx";
 import { numberText } from "../timeWords.ts";
-import { Halt, lanes, type Work } from "./work.ts";
+import { changeLines, type Line, type Named } from "./choreWords.ts";
+import { hasAuthEntry, withTemporaryAcls } from "./lostAccess.ts";
+import { lanes, type Work } from "./work.ts";
 
-/** A change as the reader hears of it. */
-export type Named = Pick<Change, "kind" | "path">;
+/** `open`: sent without a response, so the outcome is unknown. */
+type State = "todo" | "open" | "done";
 
-/** One request, which the server does as a whole or not at all. */
+/** One atomic request. */
 export interface Step {
-  /** `open`: it was sent, and no answer has come. */
-  state: "todo" | "open" | "done";
+  state: State;
   readonly changes: readonly Named[];
-  /** Whether it depends on no step beside it. */
+  /** Whether it is independent of the steps next to it. */
   readonly isApart?: boolean;
   /** Rejects if it must not be written. */
   prepare?(work: Work): Promise<void>;
   write(work: Work): Promise<unknown>;
-  /** Looks whether the server has done it. */
-  wasDone(work: Work): Promise<boolean>;
+  /** Infers from the znodes whether the server applied it. */
+  findState(work: Work): Promise<State>;
 }
 
-/** Is asked just before a deletion. Resolves with false to leave it out, or rejects to end the work. */
+/** Runs just before a deletion. Resolves with false to skip it, or rejects to fail the operation. */
 export type Guard = (work: Work, path: string) => Promise<boolean>;
 
-/** Returns the steps that write changes: as few transactions as servers accept, then the ACLs. */
-export async function stepsOf(work: Work, changes: readonly Change[], guard?: Guard): Promise<Step[]> {
+/** Returns the preview of changes, and their steps: as few transactions as possible, then the ACLs. */
+export async function planChanges(
+  work: Work,
+  wanted: readonly Change[],
+  guard?: Guard,
+): Promise<{ lines: Line[]; steps: Step[] }> {
+  const changes = withTemporaryAcls(wanted, await work.identities());
   const raises = changes.filter((change) => change.kind === "raise");
   const numbers = raises.reduce((sum, { count }) => sum + count, 0);
   if (numbers > raisesMax)
-    throw new Error(
-      `The next sequence numbers would rise by ${numberText(numbers)}, each by a child that comes and goes. ` +
-        `Use zabra import --sequence-max ${numbers}`,
-    );
+    throw new Error(`Too many sequence numbers to skip. Use zabra import --sequence-max ${numbers}`);
   const helpers = new Set(raises.map(({ child }) => child));
   let batches = await work.gather(opBatches(opsOf(changes, null), requestBytesMax));
   const bytes = await work.gather(sizesOf(batches));
   if (batches.length > 1 && bytes.reduce((sum, each) => sum + each) <= transactionBytesMax)
     batches = [batches.flat()];
   const steps = batches.map((ops) => transaction(ops, helpers, guard));
-  // What has changed already is found before the first deletion, and not after half of them.
+  // Detect conflicts before the first deletion rather than halfway through.
   const first = steps.findIndex((step) => deletedBy([step]).length > 0);
   if (guard !== undefined && first !== -1 && first < steps.length - 1) {
     const paths = deletedBy(steps.slice(first + 1));
@@ -58,7 +63,14 @@ export async function stepsOf(work: Work, changes: readonly Change[], guard?: Gu
     };
     steps[first] = { ...own, prepare };
   }
-  return steps.concat(changes.flatMap((change) => (change.kind === "acl" ? [aclStep(change)] : [])));
+  const lines = changeLines(wanted, "Will");
+  if (changes.length > wanted.length)
+    lines.push({
+      text: "Read-only parents get a temporary ACL entry for you while their children are created.",
+    });
+  if (steps.length > 1)
+    lines.push({ text: `Not atomic: takes ${steps.length} transactions.`, tone: "warning" });
+  return { lines, steps: steps.concat(changes.filter((change) => change.kind === "acl").map(aclStep)) };
 }
 
 function* sizesOf(batches: readonly MultiRequestOp[][]): Generator<number> {
@@ -71,11 +83,11 @@ function deletedBy(steps: readonly Step[]): string[] {
 
 const pathOf = ({ record }: MultiRequestOp): string => record.path ?? "";
 
-/** @param helpers Paths of the children that come and go for a sequence number. */
+/** @param helpers Paths of the temporary children that advance a sequence counter. */
 function transaction(all: MultiRequestOp[], helpers: ReadonlySet<string>, guard?: Guard): Step {
   const real = all.filter((op) => !helpers.has(pathOf(op)));
-  const deletions = real.filter(({ type }) => type === OpCode.delete);
   let ops = all;
+  let sentAtZxid = 0n;
   return {
     state: "todo",
     changes: real.map((op) => ({
@@ -84,34 +96,47 @@ function transaction(all: MultiRequestOp[], helpers: ReadonlySet<string>, guard?
     })),
     async prepare(work) {
       const gone = new Set<MultiRequestOp>();
-      await work.each(deletions, async (op) => {
-        if ((await guard?.(work, pathOf(op))) === false) gone.add(op);
+      await work.each(real, async (op) => {
+        if (op.type === OpCode.delete && (await guard?.(work, pathOf(op))) === false) gone.add(op);
       });
       ops = all.filter((op) => !gone.has(op));
     },
     async write(work) {
+      sentAtZxid = work.lastZxid;
       const [only] = ops;
-      // A request of its own may have as much data as a client's.
+      // Send a single operation unwrapped so that it can use all of jute.maxbuffer.
       if (ops.length === 1 && only.type !== OpCode.check)
         await work.ask(only.type, pathOf(only), only.record);
       else if (ops.length > 0) throwRefusal(await work.ask(OpCode.multi, "", ops), (i) => pathOf(ops[i]));
     },
-    async wasDone(work) {
-      const find = (op: MultiRequestOp) =>
-        work.read(OpCode.getData, pathOf(op)).catch(unless(NoNodeError, null));
-      for (const op of real)
-        if ("data" in op.record) {
-          const found = await find(op);
-          return found !== null && isSameData(found.data, op.record.data);
-        }
-      // Sequence numbers that are taken twice do no harm.
-      let areGone = deletions.length > 0;
-      await work.each(deletions, async (op) => {
-        if (areGone && (await find(op)) !== null) areGone = false;
+    async findState(work) {
+      // Skipping sequence numbers twice does no harm.
+      if (real.length === 0) return "todo";
+      const found = new Set<State | null>();
+      await work.each(real, async (op) => {
+        found.add(await findEvidence(work, op, sentAtZxid).catch(unless(NoAuthError, null)));
       });
-      return areGone;
+      // The transaction is atomic, so one untouched znode proves that none of it was applied.
+      return (["todo", "open", "done"] as const).find((state) => found.has(state)) ?? "open";
     },
   };
+}
+
+/** Returns what one operation reveals about its transaction, or null if later writes hide its effect. */
+async function findEvidence(work: Work, op: MultiRequestOp, sentAtZxid: bigint): Promise<State | null> {
+  const path = pathOf(op);
+  const stat = await work.stat(path);
+  if (!("data" in op.record)) return stat !== null && stat.czxid <= sentAtZxid ? "todo" : "done";
+  if (stat === null) {
+    const parent = await work.stat(parentOf(path));
+    // If the parent's children changed, the znode may have been created and deleted again.
+    return parent !== null && parent.pzxid <= sentAtZxid ? "todo" : "open";
+  }
+  if (stat.mzxid <= sentAtZxid) return "todo";
+  const found = await work.read(OpCode.getData, path).catch(unless(NoNodeError, null));
+  if (found !== null && isSameData(found.data, op.record.data)) return "done";
+  const version = "version" in op.record ? op.record.version + 1 : 0;
+  return stat.version > version || isCount(path) ? null : "open";
 }
 
 function aclStep(change: Extract<Change, { kind: "acl" }>): Step {
@@ -121,40 +146,44 @@ function aclStep(change: Extract<Change, { kind: "acl" }>): Step {
     changes: [change],
     isApart: true,
     write: (work) => work.ask(OpCode.setACL, path, { path, acl: [...acl], version }),
-    async wasDone(work) {
+    async findState(work) {
       const { acl: found, stat } = await work.read(OpCode.getACL, path);
-      const now = found ?? [];
-      // The server writes the logins of the session in place of `auth`.
-      const isAlike = isSameAcl(now, acl) || isHiddenAcl(now) || acl.some(({ id }) => id.scheme === "auth");
-      return stat.aversion === ((version + 1) | 0) && isAlike;
+      if (stat.aversion === version) return "todo";
+      // The server replaces `auth` with the identities of the session.
+      const isOpaque = isHiddenAcl(found ?? []) || hasAuthEntry(acl);
+      return isSameAcl(found ?? [], acl) || (isOpaque && stat.aversion === ((version + 1) | 0))
+        ? "done"
+        : "open";
     },
   };
 }
 
-const unanswered: ReadonlySet<number> = new Set([
-  ErrorCode.CONNECTIONLOSS,
-  ErrorCode.OPERATIONTIMEOUT,
-  ErrorCode.REQUESTTIMEOUT,
-  ErrorCode.SESSIONEXPIRED,
-  ErrorCode.SESSIONMOVED,
-]);
-
-/** Whether an error is no refusal of the server, so that the same steps can go on. */
-export function isPassing(error: unknown): boolean {
-  return error instanceof Halt || (error instanceof ZooKeeperError && unanswered.has(error.code));
+/** Lists the changes by their outcome. */
+export function stateLines(steps: readonly Step[]): Line[] {
+  if (steps.every(({ state }) => state === "todo")) return [{ text: "This attempt changed nothing." }];
+  const changesIn = (state: State): Named[] =>
+    steps.flatMap((step) => (step.state === state ? step.changes : []));
+  return [
+    ...changeLines(changesIn("done"), "Applied:", "good"),
+    ...changeLines(changesIn("open"), "Outcome unknown:", "warning"),
+    ...changeLines(changesIn("todo"), "Not applied:"),
+  ];
 }
 
-/** Writes the steps that are not done, in their order. Each has its true state also if this rejects. */
+/** Writes the remaining steps in order. Their states are accurate even if this rejects. */
 export async function writeSteps(work: Work, steps: readonly Step[]): Promise<void> {
+  // Until the server has responded, Stop still prevents every write.
+  await work.read(OpCode.sync, "/");
   const open = steps.filter(({ state }) => state === "open");
-  if (open.length > 0) await work.read(OpCode.sync, "/");
-  await work.each(open, async (step) => void (step.state = (await step.wasDone(work)) ? "done" : "todo"));
+  await work.each(open, async (step) => void (step.state = await step.findState(work)));
+  if (open.some(({ state }) => state === "open"))
+    throw new Error("Cannot tell whether the last request was applied: its znodes have changed since");
   const countOf = (some: readonly Step[]): number => some.reduce((sum, step) => sum + step.changes.length, 0);
   const left = steps.filter(({ state }) => state !== "done");
   const total = countOf(steps);
   let done = total - countOf(left);
   for (let at = 0; at < left.length;) {
-    work.said = `${numberText(done)} of ${numberText(total)} changes are written`;
+    work.said = `Applied ${numberText(done)} of ${numberText(total)} changes`;
     work.share = 1 - (left.length - at) / steps.length;
     const some = left.slice(at, at + (left[at].isApart === true ? lanes : 1));
     const results = await Promise.allSettled(some.map((step) => writeStep(work, step)));
@@ -166,12 +195,11 @@ export async function writeSteps(work: Work, steps: readonly Step[]): Promise<vo
 
 async function writeStep(work: Work, step: Step): Promise<void> {
   await step.prepare?.(work);
-  work.check();
   try {
     await step.write(work);
     step.state = "done";
   } catch (error) {
-    if (isPassing(error)) step.state = "open";
+    if (isUnanswered(error)) step.state = "open";
     throw error;
   }
 }

@@ -1,10 +1,9 @@
 import { effect, signal, type ReadonlySignal } from "@preact/signals";
 import { NoAuthError, NoNodeError, type ZooKeeper } from "../../client/browser/browserClient.ts";
+import { pathsAbove } from "../../core/changes/znodeWalk.ts";
 import { errorText } from "../../core/thrown.ts";
 import { keepReading } from "../followZnode.ts";
-import { partsOf } from "../pageRoute.ts";
 import { zk } from "../pageSession.ts";
-import { childPath } from "../nameText.ts";
 import { LevelTree } from "./levelTree.ts";
 
 /** The open znodes. They stay open while another view is shown. */
@@ -45,9 +44,7 @@ export function closeZnode(path: string): void {
 
 /** Opens everything on the way to a znode, which gets a row if it exists. */
 export async function openWayTo(path: string): Promise<void> {
-  const way = ["/"];
-  for (const name of partsOf(path).slice(0, -1)) way.push(childPath(way[way.length - 1], name));
-  await Promise.all(way.map(openZnode));
+  await Promise.all(pathsAbove(path).map(openZnode));
 }
 
 // Another session has no watches yet, and may see other znodes.

@@ -1,7 +1,7 @@
 import { useSignal } from "@preact/signals";
 import type { JSX } from "preact";
 import { useEffect, useRef } from "preact/hooks";
-import { chooseZnode, focusChosen } from "../pageRoute.ts";
+import { chooseZnode, focusChosen, partsOf } from "../pageRoute.ts";
 import { errorText } from "../../core/thrown.ts";
 import { nameText, childPath } from "../nameText.ts";
 import { connection, zk } from "../pageSession.ts";
@@ -84,7 +84,7 @@ export function PathSearch(): JSX.Element {
         aria-controls={listId}
         aria-autocomplete="list"
         aria-activedescendant={chosen.value === -1 ? undefined : `${listId}-${chosen.value}`}
-        placeholder="Go to a path"
+        placeholder="Go to path"
         autocomplete="off"
         spellcheck={false}
         value={text.value}
@@ -96,7 +96,7 @@ export function PathSearch(): JSX.Element {
         }}
       />
       {text.value === "" && <kbd aria-hidden="true">/</kbd>}
-      <div id={listId} role="listbox" aria-label="Znodes that match" hidden={names.length === 0}>
+      <div id={listId} role="listbox" aria-label="Matching znodes" hidden={names.length === 0}>
         {names.map((name, i) => (
           <div
             key={name}
@@ -138,20 +138,17 @@ function useSlashKey(field: { readonly current: HTMLInputElement | null }): void
 async function missing(path: string): Promise<string | null> {
   // A session that is lost would let the reader wait.
   if (zk.value === null || connection.value.state === "lost")
-    return `Without a connection, nobody can tell whether there is a znode ${nameText(path)}`;
+    return `Not connected. Cannot look up ${nameText(path)}`;
   try {
     const stat = await zk.value.exists(path);
-    return stat === null ? `There is no znode ${nameText(path)}` : null;
+    return stat === null ? `${nameText(path)} does not exist` : null;
   } catch (error) {
     return errorText(error);
   }
 }
 
 function wholePath(typed: string): string {
-  return `/${typed
-    .split("/")
-    .filter((part) => part !== "")
-    .join("/")}`;
+  return `/${partsOf(typed).join("/")}`;
 }
 
 /** Splits what was typed into the znode whose children complete it, and the beginning of a name. */

@@ -27,7 +27,7 @@ const step = 16;
 
 const within = (width: number): number => Math.min(widthMax, Math.max(widthMin, Math.round(width)));
 
-/** Width of the tree as its reader has left it, in CSS pixels for text of the usual size. It grows with the text. */
+/** Tree width as its reader has left it, in CSS pixels for text of the usual size. It grows with the text. */
 const width = signal(within(Number(localStorage.getItem(key) ?? widthDefault) || widthDefault));
 
 function setWidth(next: number): void {
@@ -53,7 +53,7 @@ function TreeEdge(): JSX.Element {
       class="tree-edge"
       role="separator"
       aria-orientation="vertical"
-      aria-label="Width of the tree"
+      aria-label="Tree width"
       aria-valuemin={widthMin}
       aria-valuemax={widthMax}
       aria-valuenow={width.value}

@@ -66,26 +66,12 @@ export function ZnodeRow({ row, index, isChosen, isActive }: RowProps): JSX.Elem
       <span class="tree-name" title={nameText(path)}>
         {nameText(name)}
       </span>
-      {isMarked && (
-        <span class="tree-mark" aria-hidden="true">
-          ✓ marked
-        </span>
-      )}
-      {isEphemeral && (
-        <span class="tree-mark" aria-hidden="true">
-          ephemeral
-        </span>
-      )}
-      {refusal !== undefined && (
-        <span class="tree-mark" aria-hidden="true">
-          not readable
-        </span>
-      )}
-      {children > 0 && (
-        <span class="tree-count" aria-hidden="true">
-          {children.toLocaleString("en")}
-        </span>
-      )}
+      <span class="tree-marks" aria-hidden="true">
+        {isMarked && <span>✓</span>}
+        {isEphemeral && <span class="badge">ephemeral</span>}
+        {refusal !== undefined && <span class="badge warning">unreadable</span>}
+        {children > 0 && children.toLocaleString("en")}
+      </span>
     </div>
   );
 }

@@ -4,54 +4,53 @@ import type { CreateModeName } from "../../client/browser/browserClient.ts";
 import { chooseZnode, focusChosen } from "../pageRoute.ts";
 import { DialogBox } from "../dialogBox.tsx";
 import { nameText, childPath } from "../nameText.ts";
-import { login, zk } from "../pageSession.ts";
+import { login } from "../pageSession.ts";
+import type { Submission } from "../submission.tsx";
 
 const kinds: readonly (readonly [CreateModeName, string])[] = [
-  ["persistent", "Persistent: until somebody deletes it"],
-  ["persistent-sequential", "Sequential: with the next number at its end"],
-  ["ephemeral", "Ephemeral: as long as this page is open"],
-  ["container", "Container: until its last child is gone"],
+  ["persistent", "Persistent"],
+  ["persistent-sequential", "Persistent sequential"],
+  ["ephemeral", "Ephemeral (ends with this page's session)"],
+  ["container", "Container (deleted after its last child)"],
 ];
 
-/** Asks for a new child of a znode, and shows it. */
-export function CreateDialog({
-  parent,
-  onClose,
-}: {
-  readonly parent: string;
-  readonly onClose: () => void;
-}): JSX.Element {
+/** Creates a child znode, and navigates to it. */
+export function CreateDialog({ parent, onClose }: { parent: string; onClose: () => void }): JSX.Element {
   const typed = useSignal("");
-  const create = async (form: FormData): Promise<void> => {
+  const create = async (form: FormData, signal: AbortSignal, submission: Submission): Promise<void> => {
     const field = (name: string): string => String(form.get(name) ?? "");
     const name = field("name").replace(/^\/+|\/+$/g, "");
     const mode = kinds.find(([kind]) => kind === field("kind"))?.[0] ?? "persistent";
-    if (name === "" && mode !== "persistent-sequential") throw new Error("It needs a name");
+    if (name === "" && mode !== "persistent-sequential") throw new Error("Enter a name");
     const acl = field("access") === "creator" ? "creator" : "open";
-    const path = await zk.value?.create(childPath(parent, name), field("data"), { mode, acl, parents: true });
-    if (path === undefined) throw new Error("There is no connection to the server");
-    chooseZnode(path);
+    const session = await submission.connect();
+    const options = { mode, acl, parents: true, signal } as const;
+    chooseZnode(await submission.track(session.create(childPath(parent, name), field("data"), options)));
   };
   return (
-    <DialogBox title="New znode" action="Create" onSubmit={create} onClose={onClose} onDone={focusChosen}>
+    <DialogBox
+      title={`New child of ${nameText(parent)}`}
+      action="Create"
+      onSubmit={create}
+      onClose={onClose}
+      onDone={focusChosen}
+    >
       <label>
-        <span>
-          Name, below <code>{nameText(parent)}</code>
-        </span>
+        Name
         <input
           name="name"
           autocomplete="off"
           spellcheck={false}
           onInput={(event) => (typed.value = event.currentTarget.value)}
         />
-        {nameText(typed.value) !== typed.value && <small>This is the name {nameText(typed.value)}</small>}
+        {nameText(typed.value) !== typed.value && <small>Displayed as {nameText(typed.value)}</small>}
       </label>
       <label>
         Content
         <textarea name="data" rows={4} spellcheck={false} class="mono" />
       </label>
       <label>
-        Kind
+        Type
         <select name="kind">
           {kinds.map(([kind, words]) => (
             <option key={kind} value={kind}>
@@ -61,11 +60,11 @@ export function CreateDialog({
         </select>
       </label>
       <label>
-        Access
+        ACL
         <select name="access">
-          <option value="open">Anyone may do everything</option>
+          <option value="open">Open (world:anyone:cdrwa)</option>
           <option value="creator" disabled={login.value === null}>
-            Only {login.value === null ? "who has logged in" : nameText(login.value.name)}
+            Creator only ({login.value === null ? "log in first" : nameText(login.value.name)})
           </option>
         </select>
       </label>

@@ -31,13 +31,13 @@ interface DataBoxProps {
 const titles: Readonly<Record<DataForm, string>> = { text: "Text", json: "JSON", hex: "Hex", image: "Image" };
 
 const gzipNotes: Readonly<Partial<Record<Gzip, string>>> = {
-  damaged: "These data begin as gzip does, but are damaged or something else.",
-  "too large": `These data are gzip. A page unpacks up to ${sizeWords(unpackedBytesMax)}, and they hold more.`,
+  damaged: "The data has a gzip header but cannot be decompressed.",
+  "too large": `Shown compressed: the gzip content exceeds ${sizeWords(unpackedBytesMax)}.`,
 };
 
 /** Gzip may hold more than a browser lays out in a moment. */
 const unpackedShownMax = 1.1e6;
-const cutNote = `A page shows and changes up to ${sizeWords(unpackedShownMax)} of gzip. The download has all of it.`;
+const cutNote = `Truncated to ${sizeWords(unpackedShownMax)} and read-only. Download the data to see all of it.`;
 
 /** Returns what is shown of much data. It ends between two characters of UTF-8. */
 function beginningOf(data: Uint8Array): Uint8Array {
@@ -70,9 +70,14 @@ export function DataBox({ path, data, stat, gzip }: DataBoxProps): JSX.Element {
     if (text !== null) keepDraft(path, { form, text, before: data, stat, isPacked: gzip === "unpacked" });
   };
   return (
-    <section class="data-box" aria-label="Data and their form">
-      <div class="data-bar">
-        <div class="choice" role="radiogroup" aria-label="Show as" hidden={forms.length === 1}>
+    <div class="znode-card data-box">
+      <header>
+        <h3>Data</h3>
+        <span class="data-size faint">
+          {sizeWords(data.length)}
+          {gzip === "unpacked" && ` (${sizeWords(stat.dataLength)} as gzip)`}
+        </span>
+        <div class="choice" role="radiogroup" aria-label="Format" hidden={forms.length === 1}>
           {forms.map((each) => (
             <label key={each}>
               <input
@@ -85,10 +90,6 @@ export function DataBox({ path, data, stat, gzip }: DataBoxProps): JSX.Element {
             </label>
           ))}
         </div>
-        <span class="data-size faint">
-          {sizeWords(data.length)}
-          {gzip === "unpacked" && `, as gzip ${sizeWords(stat.dataLength)}`}
-        </span>
         {isCut && (
           <button type="button" onClick={() => saveFile(new Blob([data.slice()]), nameOf(path))}>
             Download
@@ -105,10 +106,11 @@ export function DataBox({ path, data, stat, gzip }: DataBoxProps): JSX.Element {
             Edit
           </button>
         )}
-      </div>
-      <DataView data={part} form={form} refusal={refusal} />
+      </header>
+      <DataView data={part} form={form} />
+      {refusal !== null && <p class="data-note">{refusal}</p>}
       {gzip in gzipNotes && <p class="data-note">{gzipNotes[gzip]}</p>}
-    </section>
+    </div>
   );
 }
 
@@ -132,16 +134,7 @@ function useShown(data: Uint8Array, form: DataForm): ShownData | null {
 }
 
 /** The data, and what a reader might else take for them. */
-function DataView({
-  data,
-  form,
-  refusal,
-}: {
-  readonly data: Uint8Array;
-  readonly form: DataForm;
-  /** Why nobody can change them here, or null. */
-  readonly refusal: string | null;
-}): JSX.Element {
+function DataView({ data, form }: { readonly data: Uint8Array; readonly form: DataForm }): JSX.Element {
   const shown = useShown(data, form);
   return (
     <>
@@ -151,12 +144,11 @@ function DataView({
         shown !== null && <DataText text={shown.text} form={form} />
       )}
       {form === "hex" && data.length > hexBytesMax && (
-        <p class="data-note">These are the first {sizeWords(hexBytesMax)}.</p>
+        <p class="data-note">Showing the first {sizeWords(hexBytesMax)}.</p>
       )}
       {shown?.hasEscapes === true && (
-        <p class="data-note">Characters that nobody would see are written as escapes, such as \u202e.</p>
+        <p class="data-note">Invisible characters are shown as escapes, such as \u202e.</p>
       )}
-      {refusal !== null && <p class="data-note">{refusal}</p>}
     </>
   );
 }

@@ -1,10 +1,9 @@
-import { signal, useSignal, type ReadonlySignal } from "@preact/signals";
+import { signal, type ReadonlySignal } from "@preact/signals";
 import type { JSX } from "preact";
 import { useLayoutEffect, useRef } from "preact/hooks";
 import type { Stat } from "../../../protocol/records/client.ts";
-import { errorText } from "../../core/thrown.ts";
 import { bytesIn, packed } from "../chores/gzip.ts";
-import { zk } from "../pageSession.ts";
+import { SubmissionStatus, useSubmission, type Submission } from "../submission.tsx";
 import { dataOfText, shownData, type DataForm } from "./dataForms.ts";
 import { DataText } from "./dataText.tsx";
 import { changedText, fieldText, firstLineEnd } from "./lineEnds.ts";
@@ -37,16 +36,21 @@ function dropDraft(path: string): void {
   draftsNow.value = others;
 }
 
-/**
- * Saves a draft if the znode has still the version that it began with. Rejects with an error for the reader,
- * such as a `BadVersionError` after somebody else's change.
- */
-async function saveDraft(path: string, { text, form, before, stat, isPacked }: Draft): Promise<void> {
-  const session = zk.value;
-  if (session === null) throw new Error("There is no connection to the server");
+/** Saves a draft unless the znode changed since the edit began. */
+async function saveDraft(
+  path: string,
+  draft: Draft,
+  signal: AbortSignal,
+  submission: Submission,
+): Promise<void> {
+  const { text, form, before, stat, isPacked } = draft;
   const data = dataOfText(text, form, before);
   const stored = isPacked ? await bytesIn(await packed(new Blob([data.slice()]))) : data;
-  const saved = await session.set(path, stored, { version: stat.version });
+  const session = await submission.connect();
+  // The znode may have been recreated with the same version during an outage.
+  if ((await session.exists(path, { signal }))?.mzxid !== stat.mzxid)
+    throw new Error("Not saved: the znode changed");
+  const saved = await submission.track(session.set(path, stored, { version: stat.version, signal }));
   showSaved(path, await contentOf(stored), saved);
   dropDraft(path);
 }
@@ -59,12 +63,10 @@ interface DataEditorProps {
   readonly stat: Stat;
 }
 
-/**
- * Changes the data of a znode. A change of somebody else's is shown beside, and overwritten only on demand.
- */
+/** Edits the data of a znode. A concurrent change is shown, and overwritten only on request. */
 export function DataEditor({ path, draft, data, stat }: DataEditorProps): JSX.Element {
-  const refusal = useSignal("");
-  const isBusy = useSignal(false);
+  const submission = useSubmission();
+  const { isBusy } = submission;
   const box = useRef<HTMLFormElement>(null);
   // The watch may tell of the page's own change before the answer does.
   const isOld = stat.mzxid !== draft.stat.mzxid && !isBusy.value;
@@ -74,62 +76,42 @@ export function DataEditor({ path, draft, data, stat }: DataEditorProps): JSX.El
   }, [isOld]);
   const change = (field: string): void =>
     keepDraft(path, { ...draft, text: changedText(draft.text, field, firstLineEnd(draft.before)) });
-  const save = async (): Promise<void> => {
-    if (isBusy.value || isOld) return;
-    isBusy.value = true;
-    refusal.value = "";
-    try {
-      await saveDraft(path, draft);
-    } catch (error) {
-      refusal.value = errorText(error);
-    }
-    isBusy.value = false;
+  const save = (event: Event): void => {
+    event.preventDefault();
+    if (!isOld) void submission.run((signal) => saveDraft(path, draft, signal, submission));
   };
   const onKeyDown = (event: KeyboardEvent): void => {
-    if (event.key !== "Enter" || !(event.ctrlKey || event.metaKey)) return;
-    event.preventDefault();
-    void save();
+    if (event.key === "Enter" && (event.ctrlKey || event.metaKey)) save(event);
   };
   return (
-    <form
-      class="data-box"
-      aria-label="Change the data"
-      ref={box}
-      onKeyDown={onKeyDown}
-      onSubmit={(event) => {
-        event.preventDefault();
-        void save();
-      }}
-    >
-      <div class="data-bar">
-        <strong>Changing the data</strong>
+    <form class="znode-card data-box" aria-label="Editor" ref={box} onKeyDown={onKeyDown} onSubmit={save}>
+      <header>
+        <h3>Edit data</h3>
         <span class="data-size faint">{draft.isPacked && "saved as gzip"}</span>
-        <button type="button" onClick={() => dropDraft(path)}>
+        <button type="button" onClick={() => submission.cancel() && dropDraft(path)}>
           Cancel
         </button>
         <button type="submit" class="primary" aria-disabled={isBusy.value || isOld}>
           Save
         </button>
-      </div>
-      <div role="alert">
-        {refusal.value !== "" && !isOld && <p class="note bad">{refusal.value}</p>}
-        {isOld && (
-          <div class="note warning data-conflict">
-            <p>Somebody else has changed these data meanwhile. Below is what they hold now.</p>
-            <button type="button" onClick={() => dropDraft(path)}>
-              Take theirs
-            </button>
-            <button type="button" onClick={() => keepDraft(path, { ...draft, stat })}>
-              Keep mine
-            </button>
-          </div>
-        )}
-      </div>
+      </header>
+      <SubmissionStatus of={submission} />
+      {isOld && (
+        <div role="alert" class="note warning znode-row">
+          <p>The data changed on the server after you started editing.</p>
+          <button type="button" onClick={() => dropDraft(path)}>
+            Discard my changes
+          </button>
+          <button type="button" onClick={() => keepDraft(path, { ...draft, stat })}>
+            Keep my changes
+          </button>
+        </div>
+      )}
       <DataText text={fieldText(draft.text)} form={draft.form} onInput={change} />
       {isOld && (
         <>
-          <p class="data-caption">On the server now</p>
-          <DataText text={shownData(data, draft.form).text} form={draft.form} label="On the server now" />
+          <p class="data-note">Current value</p>
+          <DataText text={shownData(data, draft.form).text} form={draft.form} label="Current value" />
         </>
       )}
     </form>

@@ -72,14 +72,12 @@ function hexOf(bytes: Uint8Array): string {
 
 /** Returns why data cannot be changed in this form, for the reader, or null if they can. */
 export function editRefusal(bytes: Uint8Array, form: DataForm): string | null {
-  if (form === "image") return "To change a picture, show it as Hex.";
-  if (form === "hex")
-    return bytes.length <= hexBytesMax ? null : "Above 65.5 KB, only text can be changed here.";
+  if (form === "image") return "To edit an image, switch to Hex.";
+  if (form === "hex") return bytes.length <= hexBytesMax ? null : "Hex editing is limited to 65.5 KB.";
   const text = textOf(bytes) ?? "";
-  if (/\r(?!\n)/.test(text))
-    return "Some lines end with \\r alone, which a field for text cannot hold. To change these data, show them as Hex.";
+  if (/\r(?!\n)/.test(text)) return "Some lines end with \\r alone. To edit this data, switch to Hex.";
   if (hasMoreLines(text, fieldLinesMax))
-    return `A page can change up to ${fieldLinesMax.toLocaleString("en")} lines, and these data have more.`;
+    return `The editor supports up to ${fieldLinesMax.toLocaleString("en")} lines.`;
   return null;
 }
 
@@ -115,7 +113,7 @@ function hasMoreLines(text: string, count: number): boolean {
 export function dataOfText(edited: string, form: DataForm, before: Uint8Array): Uint8Array {
   if (form === "hex") return bytesOfHex(edited);
   if (form !== "json") return new TextEncoder().encode(edited);
-  if (!isJson(edited)) throw new Error(`This is no JSON: ${jsonFault(edited)}`);
+  if (!isJson(edited)) throw new Error(`Invalid JSON: ${jsonFault(edited)}`);
   const former = textOf(before) ?? "";
   const line = former.trim();
   const layout = lineLayoutOf(line);
@@ -127,16 +125,15 @@ export function dataOfText(edited: string, form: DataForm, before: Uint8Array): 
 function bytesOfHex(text: string): Uint8Array {
   const digits = text.replace(/\s+/g, "");
   const odd = /[^\da-f]/i.exec(digits);
-  if (odd !== null) throw new Error(`“${visibleText(odd[0])}” is no hexadecimal digit`);
-  if (digits.length % 2 === 1)
-    throw new Error("A byte has two hexadecimal digits, and the last one lacks one");
+  if (odd !== null) throw new Error(`“${visibleText(odd[0])}” is not a hexadecimal digit`);
+  if (digits.length % 2 === 1) throw new Error("Each byte needs two hexadecimal digits");
   return Uint8Array.from(digits.match(/../g) ?? [], (pair) => Number.parseInt(pair, 16));
 }
 
 function jsonFault(text: string): string {
   try {
     JSON.parse(text);
-    return "it has to be an object or a list";
+    return "expected an object or an array";
   } catch (error) {
     return errorText(error);
   }

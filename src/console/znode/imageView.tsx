@@ -23,7 +23,7 @@ export function ImageView({ data }: { readonly data: Uint8Array }): JSX.Element 
       isBroken.value = false;
     };
   }, [data]);
-  if (isBroken.value || image === null) return <p class="note warning">The picture is damaged.</p>;
+  if (isBroken.value || image === null) return <p class="note warning">The image is corrupt.</p>;
   const size = `${image.width} × ${image.height}`;
   return (
     <figure class="data-image">
@@ -32,7 +32,7 @@ export function ImageView({ data }: { readonly data: Uint8Array }): JSX.Element 
         width={image.width}
         height={image.height}
         role="img"
-        aria-label={`Picture, ${size}`}
+        aria-label={`Image, ${size}`}
       />
       <figcaption class="faint">
         {image.type.slice("image/".length).toUpperCase()}, {size}

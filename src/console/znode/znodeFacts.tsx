@@ -3,17 +3,17 @@ import type { ComponentChildren, JSX } from "preact";
 import { formatHex } from "../../../protocol/longs.ts";
 import type { Stat } from "../../../protocol/records/client.ts";
 import { visibleText } from "../../core/visibleText.ts";
-import { containerOwner, mayBeSession, ttlMsMax } from "../../core/znode/ephemeralOwner.ts";
-import { agoWords, clockTime, counted, durationWords, sizeWords } from "../timeWords.ts";
-import { happenings, server } from "../pageFeed.ts";
+import { agoWords, clockTime, counted, numberText, sizeWords } from "../timeWords.ts";
+import { happenings } from "../pageFeed.ts";
 import { hrefOf } from "../pageRoute.ts";
 import { zk } from "../pageSession.ts";
 import { useWatchers } from "../sessions/useWatchers.ts";
 import type { ShownZnode } from "./shownZnode.ts";
 import type { AclEntry } from "../../client/browser/browserClient.ts";
+import { AclButton } from "../chores/choreButtons.tsx";
 import { permissionWords, whoWords } from "../chores/lostAccess.ts";
 
-/** What is known of a znode beside its data, in words. */
+/** The stat, ACL, quota and watches of a znode. */
 export function ZnodeFacts({
   znode,
   stat,
@@ -23,36 +23,36 @@ export function ZnodeFacts({
 }): JSX.Element {
   const { path, acl, quota } = znode;
   return (
-    <dl class="znode-facts">
-      {stat.version !== 0 && (
-        <Fact name="Changed">
-          <Ago at={Number(stat.mtime)} /> by transaction <Zxid id={stat.mzxid} />
-          <small>version {stat.version}</small>
-        </Fact>
-      )}
-      <Fact name="Created">
-        {stat.czxid === 0n ? (
-          "with the tree itself"
-        ) : (
-          <>
-            <Ago at={Number(stat.ctime)} /> by transaction <Zxid id={stat.czxid} />
-          </>
-        )}
-        {stat.version === 0 && <small>never changed</small>}
-      </Fact>
-      <Fact name="Children">
-        {stat.numChildren === 0 ? "None" : counted(stat.numChildren, "znode")}
-        {stat.cversion !== 0 && (
-          <small>
-            last one came or went by transaction <Zxid id={stat.pzxid} />
-          </small>
-        )}
-      </Fact>
-      <Fact name="Lives">{lifeOf(stat)}</Fact>
-      <Fact name="Access">{typeof acl === "string" ? acl : <AccessList key={path} acl={acl} />}</Fact>
-      {quota !== null && <Quota quota={quota} />}
-      <Watchers path={path} />
-    </dl>
+    <div class="znode-facts">
+      <section class="znode-card">
+        <header>
+          <h3>Details</h3>
+        </header>
+        <dl>
+          <Fact name="Type">{describeType(stat)}</Fact>
+          <Fact name="Created">
+            {stat.czxid === 0n ? "Built in" : <When at={stat.ctime} zxid={stat.czxid} />}
+          </Fact>
+          <Fact name="Modified">
+            {stat.version === 0 ? "Never" : <When at={stat.mtime} zxid={stat.mzxid} />}
+          </Fact>
+          <Fact name="Version">{stat.version}</Fact>
+          <Fact name="Children">
+            {numberText(stat.numChildren)}
+            {stat.cversion !== 0 && <Zxid id={stat.pzxid} name="pzxid" />}
+          </Fact>
+          {quota !== null && <Quota quota={quota} />}
+          <Watchers path={path} />
+        </dl>
+      </section>
+      <section class="znode-card">
+        <header>
+          <h3>ACL</h3>
+          {typeof acl !== "string" && <AclButton path={path} acl={acl} />}
+        </header>
+        {typeof acl === "string" ? <p class="note">{acl}</p> : <AccessList key={path} acl={acl} />}
+      </section>
+    </div>
   );
 }
 
@@ -64,10 +64,10 @@ function Fact({
   readonly children: ComponentChildren;
 }): JSX.Element {
   return (
-    <div>
-      <dt class="faint">{name}</dt>
+    <>
+      <dt>{name}</dt>
       <dd>{children}</dd>
-    </div>
+    </>
   );
 }
 
@@ -75,25 +75,27 @@ const tickMs = 1000;
 const now = signal(Date.now());
 setInterval(() => (now.value = Date.now()), tickMs);
 
-/** A moment in words that stay true, such as "3 minutes ago". `at` is in ms since 1970. */
-function Ago({ at }: { readonly at: number }): JSX.Element {
-  const date = new Date(at);
+/** The age of a transaction, such as "3 minutes ago", and its zxid. `at` is in ms since 1970. */
+function When({ at, zxid }: { readonly at: bigint; readonly zxid: bigint }): JSX.Element {
+  const date = new Date(Number(at));
   return (
-    <time dateTime={date.toISOString()} title={date.toLocaleString()}>
-      {agoWords(at, now.value)}
-    </time>
+    <>
+      <time dateTime={date.toISOString()} title={date.toLocaleString()}>
+        {agoWords(date.getTime(), now.value)}
+      </time>
+      <Zxid id={zxid} name="zxid" />
+    </>
   );
 }
 
-/** Leads to how the transaction has passed through the ensemble, as long as the page remembers it. */
-function Zxid({ id }: { readonly id: bigint }): JSX.Element {
+/** Links to the replay of the transaction while the page retains it. */
+function Zxid({ id, name }: { readonly id: bigint; readonly name: string }): JSX.Element {
   const zxid = formatHex(id);
-  if (!happenings.value.some((event) => event.kind === "txn" && event.zxid === zxid))
-    return <code>{zxid}</code>;
+  const isRetained = happenings.value.some((event) => event.kind === "txn" && event.zxid === zxid);
   return (
-    <a href={hrefOf("ensemble", [zxid])} title="See how it passed through the ensemble">
-      <code>{zxid}</code>
-    </a>
+    <small>
+      {name} {isRetained ? <a href={hrefOf("ensemble", [zxid])}>{zxid}</a> : zxid}
+    </small>
   );
 }
 
@@ -105,19 +107,13 @@ function SessionLink({ id }: { readonly id: string }): JSX.Element {
   );
 }
 
-/** What ends a znode. ZooKeeper keeps more than sessions in the field of its owner. */
-function lifeOf({ ephemeralOwner: owner }: Stat): ComponentChildren {
-  if (owner === 0n) return "until somebody deletes it";
-  if (owner === containerOwner) return "until its last child is gone";
-  if (mayBeSession(owner)) return ["as long as session ", <SessionLink key="id" id={formatHex(owner)} />];
-  return `until it has not changed for ${durationWords(Number(owner & ttlMsMax))}`;
+/** Servers report an owner of 0 for container and TTL znodes, too. */
+function describeType({ ephemeralOwner: owner }: Stat): ComponentChildren {
+  if (owner !== 0n) return ["Ephemeral, owned by session ", <SessionLink key="id" id={formatHex(owner)} />];
+  return ["Persistent, container or TTL", <small key="note">ZooKeeper does not report which</small>];
 }
 
-function Quota({
-  quota: { limits, used },
-}: {
-  readonly quota: NonNullable<ShownZnode["quota"]>;
-}): JSX.Element {
+function Quota({ quota: { limits, used } }: { quota: NonNullable<ShownZnode["quota"]> }): JSX.Element {
   const rows = [
     { what: "znodes", now: used.count, soft: limits.count, hard: limits.countHardLimit, show: String },
     { what: "of data", now: used.bytes, soft: limits.bytes, hard: limits.byteHardLimit, show: sizeWords },
@@ -131,7 +127,7 @@ function Quota({
         return (
           <p key={what}>
             {show(count)} of {show(Number(limit))} {what}
-            {hard < 0n && <small> (soft limit)</small>}
+            {hard < 0n && " (soft limit)"}
             <meter
               min={0}
               low={Number(limit) * 0.8}
@@ -153,7 +149,7 @@ const waitsWords = {
   data: "data",
   children: "children",
   all: "data and children",
-  below: "everything below",
+  below: "recursive",
 } as const;
 
 /** Who watches the znode, on all members that can be asked. */
@@ -163,17 +159,18 @@ function Watchers({ path }: { readonly path: string }): JSX.Element | null {
   const own = zk.value === null ? "" : formatHex(zk.value.session.id);
   const others = answer.watchers.filter(({ session }) => session !== own);
   const total = answer.total - (others.length < answer.watchers.length ? 1 : 0);
-  const isLone = server.value?.members.length === 1;
-  const known = total === 0 ? "by no other client" : `by ${counted(total, "session")}`;
   return (
-    <Fact name="Watched">
-      {isLone && total === 0 ? "by nobody but this page" : known}
-      {unasked.length > 0 && <small>{` without those on member ${unasked.join(", ")}: no answer`}</small>}
-      {error !== null && <small> as of {clockTime(at)}</small>}
+    <Fact name="Watched by">
+      {counted(total, "other session")}
+      {unasked.length > 0 && <small>Excludes unresponsive servers: {unasked.join(", ")}</small>}
+      {error !== null && <small>As of {clockTime(at)}</small>}
       {others.map(({ session, address, waitsFor }, i) => (
         <p key={i}>
-          <SessionLink id={session} /> <small>{waitsWords[waitsFor]}</small>
-          {address !== undefined && <small class="znode-address">{visibleText(address)}</small>}
+          <SessionLink id={session} />
+          <small>
+            {waitsWords[waitsFor]}
+            {address !== undefined && `, from ${visibleText(address)}`}
+          </small>
         </p>
       ))}
     </Fact>
@@ -189,14 +186,16 @@ function AccessList({ acl }: { readonly acl: readonly AclEntry[] }): JSX.Element
   const left = acl.length - shown.value;
   return (
     <>
-      {acl.slice(0, shown.value).map((entry, i) => (
-        <p key={i}>
-          <strong>{whoWords(entry)}</strong> may {permissionWords(entry.perms)}
-        </p>
-      ))}
+      <dl>
+        {acl.slice(0, shown.value).map((entry, i) => (
+          <Fact key={i} name={whoWords(entry)}>
+            {permissionWords(entry.perms)}
+          </Fact>
+        ))}
+      </dl>
       {left > 0 && (
         <button type="button" onClick={() => (shown.value += step)}>
-          {left.toLocaleString("en")} more
+          {numberText(left)} more
         </button>
       )}
     </>

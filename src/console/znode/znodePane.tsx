@@ -14,40 +14,37 @@ import { ZnodeFacts } from "./znodeFacts.tsx";
 /** The chosen znode: its path, its data, and what else is known of it. */
 export function ZnodePane(): JSX.Element {
   useEffect(followChosen, []);
-  const znode = shownZnode.value;
   const chosen = chosenPath.value;
-  // While it is connected, the server answers before anybody could read this.
-  if (znode?.path !== chosen && connection.value.state !== "connected")
-    return (
-      <section class="znode-pane" aria-label="Znode">
-        <header class="znode-header">
-          <PathLinks path={chosen} />
-        </header>
-        <p class="note">This znode is shown as soon as the server lets this page read.</p>
-      </section>
-    );
-  if (znode === null) return <section class="znode-pane" aria-label="Znode" />;
-  const { path, isMissing, stat, data, gzip } = znode;
+  // While connected, keep the previous znode for the moment that the response takes.
+  const isWaiting = shownZnode.value?.path !== chosen && connection.value.state !== "connected";
+  const znode = isWaiting ? null : shownZnode.value;
+  const exists = znode?.isMissing === false;
   return (
     <section class="znode-pane" aria-label="Znode">
       <MarkedBar />
-      <header class="znode-header">
-        <PathLinks path={path} />
-        {!isMissing && <Actions znode={znode} />}
+      <header class="znode-row">
+        {(isWaiting || znode !== null) && <PathLinks path={znode?.path ?? chosen} />}
+        {exists && !place.value.isReadOnly && <CreateButton path={znode.path} />}
       </header>
-      {isMissing ? (
-        <p class="note">There is no znode {nameText(path)}.</p>
-      ) : (
-        <div class="znode-body">
-          {typeof data !== "string" && stat !== null ? (
-            <DataBox key={path} path={path} data={data} stat={stat} gzip={gzip} />
-          ) : (
-            <p class="note warning znode-refusal">{data}</p>
-          )}
-          {stat !== null && <ZnodeFacts znode={znode} stat={stat} />}
-        </div>
-      )}
+      {isWaiting && <p class="note">This znode will load once the console is connected.</p>}
+      {znode?.isMissing && <p class="note">{nameText(znode.path)} does not exist.</p>}
+      {exists && <ChoreButtons path={znode.path} />}
+      {exists && <Body znode={znode} />}
     </section>
+  );
+}
+
+function Body({ znode }: { readonly znode: ShownZnode }): JSX.Element {
+  const { path, stat, data, gzip } = znode;
+  return (
+    <div class="znode-body">
+      {typeof data !== "string" && stat !== null ? (
+        <DataBox key={path} path={path} data={data} stat={stat} gzip={gzip} />
+      ) : (
+        <p class="note warning data-box">{data}</p>
+      )}
+      {stat !== null && <ZnodeFacts znode={znode} stat={stat} />}
+    </div>
   );
 }
 
@@ -74,18 +71,15 @@ function PathLinks({ path }: { readonly path: string }): JSX.Element {
   );
 }
 
-function Actions({ znode: { path, acl } }: { readonly znode: ShownZnode }): JSX.Element {
-  // A question about another znode goes with it.
+function CreateButton({ path }: { readonly path: string }): JSX.Element {
+  // Navigating to another znode closes the dialog.
   const parent = useSignal<string | null>(null);
   return (
-    <div class="znode-actions">
-      {!place.value.isReadOnly && (
-        <button type="button" onClick={() => (parent.value = path)}>
-          New child
-        </button>
-      )}
-      <ChoreButtons path={path} acl={acl} />
+    <>
+      <button type="button" class="primary" onClick={() => (parent.value = path)}>
+        New child
+      </button>
       {parent.value === path && <CreateDialog parent={path} onClose={() => (parent.value = null)} />}
-    </div>
+    </>
   );
 }

@@ -73,7 +73,7 @@ describe("the data of a znode", () => {
     expect(editRefusal(bytes("a\rb"), "text")).to.match(/end with \\r alone/);
     expect(editRefusal(bytes(large), "text")).to.match(/up to 50,000 lines/);
     expect(editRefusal(bytes(large), "hex")).to.match(/65\.5 KB/);
-    expect(editRefusal(bytes(large), "image")).to.match(/show it as Hex/);
+    expect(editRefusal(bytes(large), "image")).to.match(/switch to Hex/);
   });
 
   it("are JSON at any depth, with lines for people", () => {
@@ -85,8 +85,8 @@ describe("the data of a znode", () => {
   });
 
   it("are refused with a reason if the text does not fit the form", () => {
-    expect(() => dataOfText("{", "json", bytes("{}"))).to.throw("This is no JSON: ");
-    expect(() => dataOfText("6g", "hex", bytes(""))).to.throw("“g” is no hexadecimal digit");
-    expect(() => dataOfText("616", "hex", bytes(""))).to.throw("the last one lacks one");
+    expect(() => dataOfText("{", "json", bytes("{}"))).to.throw("Invalid JSON: ");
+    expect(() => dataOfText("6g", "hex", bytes(""))).to.throw("“g” is not a hexadecimal digit");
+    expect(() => dataOfText("616", "hex", bytes(""))).to.throw("needs two hexadecimal digits");
   });
 });

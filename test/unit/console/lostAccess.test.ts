@@ -16,22 +16,22 @@ describe("who loses access by another ACL", () => {
 
   it("names the reader first, whose address counts", () => {
     expect(lost("world:anyone:rwa", "ip:10.0.0.0/8:r ip:10.1.0.0/16:w digest:bob:RIGHT:a")).to.deep.equal([
-      "You lose the right to write at 2 znodes.",
-      "Anyone without an entry loses the right to read, write, and change this list at 2 znodes.",
+      "You lose write on 2 znodes.",
+      "Everyone else loses read, write, admin on 2 znodes.",
     ]);
   });
 
   it("does not trust a digest that has only the reader's name", () => {
     expect(lost("digest:bob:RIGHT:r", "digest:bob:WRONG:r")).to.deep.equal([
-      "Unless the hash is that of your password, you lose the right to read at 2 znodes.",
-      "bob loses the right to read at 2 znodes.",
+      "Unless the hash matches your password, you lose read on 2 znodes.",
+      "digest:bob loses read on 2 znodes.",
     ]);
   });
 
   it("is never a super user", () => {
     const reader = { identities: [{ scheme: "super", id: "" }, address], digest: null };
     expect(lost("ip:10.0.0.7:r", "world:anyone:", reader)).to.deep.equal([
-      "ip 10.0.0.7 loses the right to read at 2 znodes.",
+      "ip:10.0.0.7 loses read on 2 znodes.",
     ]);
   });
 });

@@ -1,0 +1,214 @@
+// Canceled writes, unknown outcomes and stale previews.
+import { deepStrictEqual, equal } from "node:assert/strict";
+import type { Page } from "playwright-core";
+import { OpCode } from "../../protocol/opcodes.ts";
+import { atRequest, dialogOf, fill, meanwhile, says, textAt } from "./choreStage.ts";
+import { fitsEveryReader } from "./readers.ts";
+import { RunningProgram } from "./runningProgram.ts";
+import { dataOf, rowOf, until, untilData, visit, type Scenario, type Stage } from "./scenario.ts";
+
+const click = (page: Page, name: string): Promise<void> =>
+  page.getByRole("button", { name, exact: true }).click();
+
+const world = (perms: string) => [{ scheme: "world", id: "anyone", perms }];
+
+/** Waits until the dialog shows a list with a heading, and checks its items. */
+async function expectList(page: Page, heading: string, items: readonly string[]): Promise<void> {
+  await says(page, heading);
+  const list = dialogOf(page).getByText(heading).locator("+ ul");
+  deepStrictEqual(await list.getByRole("listitem").allInnerTexts(), items);
+}
+
+async function previewCopy(stage: Stage, verb: "Copy" | "Move", from: string, to: string): Promise<void> {
+  await visit(stage, `tree${from}`);
+  await click(stage.page, `${verb}…`);
+  await stage.page.getByLabel("New path").fill(to);
+  await click(stage.page, "Preview");
+  await says(stage.page, "Will create");
+}
+
+async function save(page: Page, text: string): Promise<void> {
+  await click(page, "Edit");
+  await dataOf(page).fill(text);
+  await click(page, "Save");
+}
+
+export const outcomeScenarios: readonly Scenario[] = [
+  {
+    title: "outcomes: a write that is canceled during an outage is never sent",
+    async run(stage) {
+      const { page, zk } = stage;
+      await fill(zk, "/canceled", 1, "old");
+      let isDown = false;
+      let disconnect = (): void => {};
+      await page.routeWebSocket(/\/zk$/, (socket) => {
+        if (isDown) return void socket.close();
+        const upstream = socket.connectToServer();
+        disconnect = () => void Promise.all([socket.close(), upstream.close()]);
+      });
+      await visit(stage, "tree/canceled/n00000");
+      await untilData(page, "old");
+      isDown = true;
+      disconnect();
+      for (const cancel of [() => click(page, "Cancel"), () => page.keyboard.press("Escape")]) {
+        await click(page, "New child");
+        await page.getByLabel("Name", { exact: true }).fill("child");
+        await click(page, "Create");
+        await cancel();
+        await dialogOf(page).waitFor({ state: "detached" });
+      }
+      for (const cancel of [() => click(page, "Cancel"), () => rowOf(page, "canceled").click()]) {
+        await save(page, "canceled");
+        await cancel();
+        await page.getByRole("button", { name: "Save" }).waitFor({ state: "detached" });
+      }
+      isDown = false;
+      // A session's requests are ordered, so any queued write precedes this one.
+      await save(page, "flushed");
+      await until(() => textAt(zk, "/canceled"), Boolean);
+      equal(await textAt(zk, "/canceled/n00000"), "old");
+      deepStrictEqual(await zk.children("/canceled/n00000"), []);
+    },
+  },
+  {
+    title: "outcomes: a server that hangs gets no write, and a write in flight is reported as unknown",
+    async run(stage) {
+      const { page, zk } = stage;
+      await fill(zk, "/hung", 1);
+      await visit(stage, "tree/hung");
+      await click(page, "Delete…");
+      await says(page, "Will delete");
+      await atRequest(page, OpCode.sync, 0, "held");
+      await click(page, "Delete 2 znodes");
+      await meanwhile(page, () => click(page, "Stop"));
+      await says(page, "This attempt changed nothing");
+      await click(page, "Close");
+      await atRequest(page, OpCode.create2, 0, "held");
+      await click(page, "New child");
+      await page.getByLabel("Name", { exact: true }).fill("child");
+      await click(page, "Create");
+      await meanwhile(page, () => page.keyboard.press("Escape"));
+      await says(page, "Outcome unknown");
+      await fitsEveryReader(page, "an unknown outcome");
+      await click(page, "Cancel");
+      await atRequest(page, OpCode.setData, 0, "answer lost");
+      await save(page, "sent");
+      await page.getByText("Outcome unknown").waitFor();
+      deepStrictEqual(await zk.children("/hung"), ["child", "n00000"]);
+    },
+  },
+  {
+    title: "outcomes: a lost response is resolved from the znodes, or stays unknown",
+    async run(stage) {
+      const { page, zk } = stage;
+      await fill(zk, "/lost", 1);
+      await previewCopy(stage, "Move", "/lost", "/found");
+      await atRequest(page, OpCode.multi, 0, "answer lost");
+      await click(page, "Move 2 znodes");
+      await until(() => zk.exists("/found"), Boolean);
+      await zk.set("/found", "modified");
+      await click(page, "Go on");
+      await says(page, "Moved /lost to /found");
+      await previewCopy(stage, "Copy", "/found", "/consumed");
+      await atRequest(page, OpCode.multi, 0, "answer lost");
+      await click(page, "Copy 2 znodes");
+      await until(() => zk.exists("/consumed"), Boolean);
+      await zk.delete("/consumed", { recursive: true });
+      await click(page, "Go on");
+      await says(page, "Cannot tell whether");
+      await expectList(page, "Outcome unknown: create", ["/consumed", "/consumed/n00000"]);
+      equal(await zk.exists("/consumed"), null);
+    },
+  },
+  {
+    title: "outcomes: an ACL change, a copy, an export and an import list what changed after the preview",
+    async run(stage) {
+      const { page, zk } = stage;
+      await fill(zk, "/stale", 1);
+      await visit(stage, "tree/stale");
+      await click(page, "Access…");
+      await page.getByLabel("Entries").fill("ip:127.0.0.1:cdrwa");
+      await page.getByLabel("Recursive").check();
+      await click(page, "Preview");
+      await says(page, "Will change the ACL of 2 znodes");
+      await zk.create("/stale/late");
+      await click(page, "Change 2 ACLs");
+      await expectList(page, "The new ACL is missing", ["/stale/late"]);
+      await previewCopy(stage, "Copy", "/stale", "/stale2");
+      await zk.multi([{ set: "/stale/late", data: "new" }, { create: "/stale/later" }]);
+      await click(page, "Copy 3 znodes");
+      await expectList(page, "lacks changes made after the preview", ["/stale/late", "/stale/later"]);
+      await visit(stage, "tree/stale");
+      await click(page, "Export…");
+      // The root is read by then, and its children are not.
+      await atRequest(page, OpCode.getACL, 2, "held");
+      await click(page, "Export");
+      await meanwhile(page, () => zk.set("/stale", "new"));
+      await expectList(page, "Not a consistent snapshot", ["/stale"]);
+      await click(page, "Close");
+      await click(page, "Import…");
+      const buffer = Buffer.from('{"path":"/stale/late","data":"new"}\n{"path":"/stale/imported"}\n');
+      await page
+        .getByLabel("Export file")
+        .setInputFiles({ name: "in.jsonl", mimeType: "text/plain", buffer });
+      await click(page, "Preview");
+      await says(page, "Will create 1 znode");
+      await zk.set("/stale/late", "newer");
+      await click(page, "Import");
+      await expectList(page, "Import again to update the data", ["/stale/late"]);
+    },
+  },
+  {
+    title: "outcomes: a deletion warns of a held lock, and does not blame others for unlisted children",
+    async run(stage) {
+      const { page, zk } = stage;
+      await zk.create("/held/lock-0", "", { mode: "ephemeral", parents: true });
+      await zk.create("/held/hidden/child", "", { parents: true });
+      await zk.setAcl("/held/hidden", world("cd"));
+      await visit(stage, "tree/held");
+      await click(page, "Delete…");
+      await expectList(page, "Deleting a held lock", ["/held/lock-0"]);
+      await click(page, "Delete 3 znodes");
+      await says(page, "/held/hidden has children that you cannot list");
+    },
+  },
+  {
+    title: "outcomes: a container is not described as permanent",
+    async run(stage) {
+      await stage.zk.create("/container", "", { mode: "container" });
+      await visit(stage, "tree/container");
+      await stage.page.getByText("Persistent, container or TTL").waitFor();
+    },
+  },
+  {
+    title: "outcomes: a parent without the create permission is copied with its ACL",
+    async run(stage) {
+      const { page, zk } = stage;
+      await fill(zk, "/sealed", 2);
+      await zk.delete("/sealed/n00001");
+      await zk.setAcl("/sealed", world("r"));
+      await previewCopy(stage, "Copy", "/sealed", "/sealed2");
+      await click(page, "Copy 2 znodes");
+      await says(page, "Copied /sealed to /sealed2");
+      deepStrictEqual(await zk.children("/sealed2"), ["n00000"]);
+      deepStrictEqual((await zk.getAcl("/sealed2")).acl, world("r"));
+    },
+  },
+  {
+    title: "outcomes: a bulk operation stays inside the chroot of zabra console",
+    async run({ page, server, zk }) {
+      for (const path of ["/twin", "/jail/twin"]) await fill(zk, path, 1);
+      const program = RunningProgram.zabra("console", `127.0.0.1:${server.port}/jail`);
+      try {
+        await page.goto(`${(await program.firstLine).slice("console: ".length)}#/tree/twin`);
+        await click(page, "Delete…");
+        await click(page, "Delete 2 znodes");
+        await dialogOf(page).waitFor({ state: "detached" });
+        deepStrictEqual([await zk.children("/jail"), await zk.children("/twin")], [[], ["n00000"]]);
+      } finally {
+        await page.goto("about:blank");
+        await program.stop();
+      }
+    },
+  },
+];

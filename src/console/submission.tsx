@@ -1,0 +1,87 @@
+import { signal } from "@preact/signals";
+import type { JSX } from "preact";
+import { useLayoutEffect, useMemo } from "preact/hooks";
+import { ErrorCode } from "../../protocol/errors.ts";
+import { ZooKeeperError, type ZooKeeper } from "../client/browser/browserClient.ts";
+import { errorText } from "../core/thrown.ts";
+import { zk } from "./pageSession.ts";
+
+const unanswered: ReadonlySet<number> = new Set([
+  ErrorCode.CONNECTIONLOSS,
+  ErrorCode.OPERATIONTIMEOUT,
+  ErrorCode.REQUESTTIMEOUT,
+  ErrorCode.SESSIONEXPIRED,
+  ErrorCode.SESSIONMOVED,
+]);
+
+/** Whether the server may have applied a write that failed with this error. */
+export function isUnanswered(error: unknown): boolean {
+  return error instanceof ZooKeeperError && unanswered.has(error.code);
+}
+
+/** The cancelable request of a form. */
+export class Submission {
+  readonly isBusy = signal(false);
+  readonly error = signal("");
+  /** Whether the last write was sent and got no response. */
+  readonly isUnknown = signal(false);
+  #abort = new AbortController();
+  #isWriting = false;
+
+  async run(job: (signal: AbortSignal) => Promise<void>): Promise<void> {
+    if (this.isBusy.value) return;
+    this.#abort = new AbortController();
+    this.isBusy.value = true;
+    this.isUnknown.value = false;
+    this.error.value = "";
+    try {
+      await job(this.#abort.signal);
+    } catch (error) {
+      this.isUnknown.value = this.#isWriting && (this.#abort.signal.aborted || isUnanswered(error));
+      if (!this.isUnknown.value) this.error.value = errorText(error);
+    }
+    this.isBusy.value = this.#isWriting = false;
+  }
+
+  /** Waits until the server responds. A write cannot be recalled from the socket of a server that hangs. */
+  async connect(): Promise<ZooKeeper> {
+    const session = zk.value;
+    if (session === null) throw new Error("Not connected to the server");
+    await session.sync({ signal: this.#abort.signal });
+    return session;
+  }
+
+  /** Tracks a write whose outcome is unknown until it settles. */
+  track<T>(write: Promise<T>): Promise<T> {
+    this.#isWriting = true;
+    return write;
+  }
+
+  /** Sends nothing more. Returns false if a write is in flight: the form must stay open to report that. */
+  cancel(): boolean {
+    this.#abort.abort();
+    return !this.#isWriting;
+  }
+}
+
+/** Returns a submission that is canceled when its form leaves the page. */
+export function useSubmission(): Submission {
+  const submission = useMemo(() => new Submission(), []);
+  useLayoutEffect(() => () => void submission.cancel(), []);
+  return submission;
+}
+
+export function SubmissionStatus({ of }: { readonly of: Submission }): JSX.Element {
+  return (
+    <div role="alert">
+      {of.isBusy.value && <p class="note">Waiting for the server…</p>}
+      {of.error.value !== "" && <p class="note bad">{of.error.value}</p>}
+      {of.isUnknown.value && (
+        <p class="note warning">
+          Outcome unknown: the write was already sent, and the server may apply it. Check the znode before you
+          retry.
+        </p>
+      )}
+    </div>
+  );
+}
