@@ -28,10 +28,15 @@ export class ChangedPaths {
       await new Promise<void>((resolve) => (this.#wake = resolve));
     cancel();
     signal?.throwIfAborted();
-    if (this.#end !== null) throw this.#end.error;
+    this.throwIfStopped();
     const paths = this.#paths;
     this.#paths = new Set();
     return paths;
+  }
+
+  /** Throws if a watch has failed or the session has ended. */
+  throwIfStopped(): void {
+    if (this.#end !== null) throw this.#end.error;
   }
 
   /** Removes the watches. `next` rejects with `error` from now on. */

@@ -1,6 +1,7 @@
 import { AddWatchMode, EventType, WatcherType, Xid } from "../../protocol/flags.ts";
 import { OpCode } from "../../protocol/opcodes.ts";
 import type { WatcherEvent } from "../../protocol/records/client.ts";
+import type { Answer } from "./call.ts";
 import type { Ask, ClientSession } from "./clientSession.ts";
 import { WatchReader, type WatchEvent } from "./watchReader.ts";
 
@@ -16,6 +17,8 @@ const typeNames: Readonly<Record<number, Exclude<WatchEvent["type"], "missed">>>
   [EventType.NodeChildrenChanged]: "children",
 };
 
+const parentOf = (path: string): string => path.slice(0, Math.max(1, path.lastIndexOf("/")));
+
 /** A watch on the servers and its readers. */
 interface Watched {
   /** The path as the servers know it. */
@@ -24,9 +27,17 @@ interface Watched {
   readonly readers: Set<WatchReader>;
   /** True when a server has answered that it has the watch. */
   isSet: boolean;
+  /** Number of `#restore` calls that await their reply. */
+  restores: number;
 }
 
-/** The watches of a session. They are persistent ones, so a server keeps them until the connection ends. */
+/**
+ * The watches of a session. They are persistent ones, so a server keeps them until the connection ends.
+ *
+ * ZooKeeper before 3.9 keeps only the watch that was added last to a path, and cannot remove a persistent
+ * watch by its type. The requests here work on every version: the recursive watch is always added last, and
+ * removal uses the type ANY.
+ */
 export class ClientWatches {
   readonly #ask: ClientSession["ask"];
   /** Removes the chroot from a path. */
@@ -46,21 +57,46 @@ export class ClientWatches {
   add(path: string, isRecursive: boolean): WatchReader {
     const table = isRecursive ? this.#recursive : this.#plain;
     const known = table.get(path);
-    const watched = known ?? { path, isRecursive, readers: new Set(), isSet: false };
+    const watched = known ?? { path, isRecursive, readers: new Set(), isSet: false, restores: 0 };
     const reader: WatchReader = new WatchReader(this.#shown(path), () => this.#remove(watched, reader));
     watched.readers.add(reader);
     if (known !== undefined) return reader;
     table.set(path, watched);
+    const added = this.#register(watched);
+    if (!isRecursive) this.#restore(this.#recursive.get(path), added);
+    return reader;
+  }
+
+  /** Sends addWatch. If it fails, so do the readers. */
+  #register(watched: Watched): Promise<Answer<unknown>> {
+    const { path, isRecursive } = watched;
     const mode = isRecursive ? AddWatchMode.PERSISTENT_RECURSIVE : AddWatchMode.PERSISTENT;
     const { answer } = this.#ask(OpCode.addWatch, this.#shown(path), { path, mode });
     answer.then(
       () => (watched.isSet = true),
       (error: unknown) => {
+        const table = isRecursive ? this.#recursive : this.#plain;
         if (table.get(path) === watched) table.delete(path);
         for (const each of watched.readers) each.fail(error);
       },
     );
-    return reader;
+    return answer;
+  }
+
+  /**
+   * Adds a watch again right after a request that may have displaced it. Its readers get `missed` if a
+   * transaction was applied between the two requests.
+   */
+  #restore(watched: Watched | undefined, displaced: Promise<Answer<unknown>>): void {
+    if (watched === undefined) return;
+    watched.restores++;
+    Promise.all([displaced.catch(() => null), this.#register(watched)]).then(
+      ([before, { zxid }]) => {
+        watched.restores--;
+        if (zxid !== before?.zxid) for (const reader of watched.readers) reader.miss(zxid);
+      },
+      () => {},
+    );
   }
 
   /** Hands an event to its readers. */
@@ -68,12 +104,18 @@ export class ClientWatches {
     const name = typeNames[type];
     if (name === undefined || path === null) return;
     const event = { type: name, path: this.#shown(path), zxid };
-    const tell = (watched: Watched | undefined): void =>
-      watched?.readers.forEach((reader) => reader.push(event));
+    const tell = (watched: Watched | undefined, told = event): void =>
+      watched?.readers.forEach((reader) => reader.push(told));
     tell(this.#plain.get(path));
-    if (name === "children" || this.#recursive.size === 0) return;
-    for (let above = path; above !== "/"; above = above.slice(0, Math.max(1, above.lastIndexOf("/"))))
-      tell(this.#recursive.get(above));
+    if (name === "children") return;
+    // Servers before 3.9 send no zxid, and no `children` event while a recursive watch is on the same path.
+    if (zxid < 0n && name !== "changed" && path !== "/") {
+      const parent = this.#plain.get(parentOf(path));
+      if (parent !== undefined && (parent.restores > 0 || this.#recursive.has(parent.path)))
+        tell(parent, { type: "children", path: this.#shown(parent.path), zxid });
+    }
+    if (this.#recursive.size === 0) return;
+    for (let above = path; above !== "/"; above = parentOf(above)) tell(this.#recursive.get(above));
     tell(this.#recursive.get("/"));
   }
 
@@ -83,6 +125,7 @@ export class ClientWatches {
    */
   async renew(ask: Ask, sinceZxid: bigint): Promise<void> {
     const gapZxid = (this.#gapZxid ??= sinceZxid);
+    // Recursive watches go last.
     const all = [...this.#plain.values(), ...this.#recursive.values()].filter(({ isSet }) => isSet);
     for (const batch of batchesOf(all, this.#batchLength)) {
       const pathsOf = (isRecursive: boolean): string[] =>
@@ -121,9 +164,12 @@ export class ClientWatches {
     readers.delete(reader);
     if (readers.size > 0 || table.get(path) !== watched) return;
     table.delete(path);
-    const type = isRecursive ? WatcherType.PERSISTENT_RECURSIVE : WatcherType.PERSISTENT;
+    // The plain watch stays on the server until the recursive one is removed.
+    if (this.#recursive.has(path)) return;
+    const { answer } = this.#ask(OpCode.removeWatches, this.#shown(path), { path, type: WatcherType.ANY });
     // A connection that was lost meanwhile has taken the watch with it.
-    this.#ask(OpCode.removeWatches, this.#shown(path), { path, type }).answer.catch(() => {});
+    answer.catch(() => {});
+    this.#restore(this.#plain.get(path), answer);
   }
 }
 

@@ -12,7 +12,10 @@ export type MultiOp =
   | { readonly set: string; readonly data: Data; readonly version?: number }
   | { readonly delete: string; readonly version?: number };
 
-/** What an operation has done: a `create` has both, a `set` has the stat, the others have nothing. */
+/**
+ * What an operation has done: a `create` has both, a `set` has the stat, the others have nothing. Older
+ * servers, such as ZooKeeper 3.6, return no stat for a `create`.
+ */
 export interface MultiResult {
   readonly path?: string;
   readonly stat?: Stat;

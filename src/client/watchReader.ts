@@ -7,7 +7,10 @@ export interface WatchEvent {
   readonly type: "created" | "deleted" | "changed" | "children" | "missed";
   /** The znode, or the path of the watch for `missed`. */
   readonly path: string;
-  /** The transaction that caused it. For `missed`, the last one that may have gone unseen. */
+  /**
+   * The transaction that caused it. For `missed`, the last one that may have gone unseen. Events from
+   * ZooKeeper before 3.9 have -1.
+   */
   readonly zxid: bigint;
 }
 

@@ -64,6 +64,8 @@ async function openCache(
     changed.stop();
     throw error;
   });
+  // The server may have rejected the watch, as ZooKeeper before 3.6 does.
+  changed.throwIfStopped();
   const [closing, losing] = [new AbortController(), new AbortController()];
   const { signal } = closing;
   const follow = async (): Promise<never> => {

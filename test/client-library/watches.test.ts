@@ -1,7 +1,9 @@
 import { expect } from "chai";
 import { formatHex } from "../../protocol/longs.ts";
 import {
+  cacheTree,
   connect,
+  UnimplementedError,
   SessionExpiredError,
   type Watch,
   type WatchEvent,
@@ -150,6 +152,26 @@ describe("a watch of the client library", () => {
     await zk.exists("/a");
     expect(await watches()).to.equal(0);
     expect(await read(second, 1)).to.deep.equal(["end"]);
+  });
+
+  it("continues when a watch of the other kind on its path is added and removed", async () => {
+    await other.create("/a");
+    const recursive = zk.watch("/a", { recursive: true });
+    const plain = zk.watch("/a");
+    await zk.create("/a/b");
+    expect(await read(recursive, 1)).to.deep.equal(["created /a/b"]);
+    await recursive.return();
+    await zk.delete("/a/b");
+    await zk.set("/a", "x");
+    expect(await read(plain, 3)).to.deep.equal(["children /a", "children /a", "changed /a"]);
+    await plain.return();
+    await zk.exists("/a");
+    expect((await server.sessions(zk.session.id))[0].watches).to.equal(0);
+  });
+
+  it("makes a cache reject if the server does not support it", async () => {
+    await server.fault({ do: "error", code: "Unimplemented", on: { op: "watch" } });
+    expect(await rejection(cacheTree(zk, "/a"))).to.be.instanceOf(UnimplementedError);
   });
 
   it("ends with a closed session, and rejects after an expired one", async () => {
