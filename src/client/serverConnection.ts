@@ -238,13 +238,16 @@ export class ServerConnection {
     if (xid === Xid.NOTIFICATION) return this.#events.onEvent(WatcherEvent.read(reader), zxid);
     if (xid === Xid.PING) {
       this.#pingMs = null;
-      return this.#events.onAnswer(zxid, null);
+      // A ping reply can overtake events, so its zxid does not count as seen.
+      return this.#events.onAnswer(0n, null);
     }
     const call = this.#sent.first();
     if (call?.xid !== xid)
       throw new Error(`the server has answered request ${xid} instead of ${call?.xid ?? "none"}`);
     this.#sent.shift();
-    this.#events.onAnswer(zxid, err === 0 && call.needsMajority ? call.sentMs : null);
+    // Authentication precedes the restoring of watches, so its zxid does not count either.
+    const seenZxid = call.type === OpCode.auth || call.type === OpCode.sasl ? 0n : zxid;
+    this.#events.onAnswer(seenZxid, err === 0 && call.needsMajority ? call.sentMs : null);
     reader.keeper = copyOf;
     if (err === 0) call.succeed(reader, zxid);
     else call.fail(errorOfCode(err, call.path));

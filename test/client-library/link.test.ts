@@ -1,8 +1,10 @@
 import { expect } from "chai";
 import { JuteWriter, OpCode } from "../../protocol/index.ts";
 import type { ClientWorld, LinkEvents } from "../../src/client/clientWorld.ts";
+import { Call } from "../../src/client/call.ts";
 import { connectWith } from "../../src/client/connectWith.ts";
 import { faultOf } from "../../src/client/lastingFault.ts";
+import { ServerConnection } from "../../src/client/serverConnection.ts";
 import { ConnectionLossError } from "../../src/client/zooKeeperErrors.ts";
 import { nodeHashFunctions } from "../../src/node/nodeHashFunctions.ts";
 import { rejection } from "./rejection.ts";
@@ -103,6 +105,25 @@ describe("the client library on links of a test", () => {
     expect((await write).name).to.equal("NoNodeError");
     expect(asked).to.deep.equal([[], [OpCode.create2]]);
     await zk.close();
+  });
+
+  it("does not count the zxid of a ping or authentication reply as seen", async () => {
+    const seen: bigint[] = [];
+    const events = { onEvent: () => {}, onAnswer: (zxid: bigint) => void seen.push(zxid) };
+    const connection = new ServerConnection(world, { host: "a", port: 1 }, 600_000, events);
+    await connection.open({ lastZxidSeen: 0n, timeOut: 10_000, sessionId: 0n, passwd: null }, false);
+    links[0].onBytes(refusal(-2, 0));
+    for (const call of [
+      new Call(OpCode.sasl, "", { token: null }),
+      new Call(OpCode.auth, "", { type: 0, scheme: "digest", auth: null }),
+      new Call(OpCode.exists, "/a", { path: "/a", watch: false }),
+    ]) {
+      connection.send(call);
+      links[0].onBytes(refusal(call.xid, -101));
+      await rejection(call.answer);
+    }
+    connection.drop(new Error("done"));
+    expect(seen).to.deep.equal([0n, 0n, 0n, 1n]);
   });
 
   it("gives up at once if each server fails for a reason that lasts", async () => {

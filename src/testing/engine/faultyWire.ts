@@ -49,7 +49,7 @@ interface Asked {
   readonly request: AskedRequest;
   readonly strike: Strike | null;
   /** Takes the place of the server's answer, for a request that the server never gets. */
-  readonly instead: (() => void) | null;
+  readonly instead: ((zxid: bigint) => void) | null;
 }
 
 /** Bytes that may wait in each direction before the sender has to wait. */
@@ -151,14 +151,14 @@ export class FaultyWire extends Duplex implements ClientStream {
   }
 
   /** Returns what happens in place of an answer. Null if the server is to answer. */
-  #insteadOf({ xid }: AskedRequest, strike: Strike | null): (() => void) | null {
+  #insteadOf({ xid }: AskedRequest, strike: Strike | null): Asked["instead"] {
     switch (strike?.do) {
       case "drop-request":
       case "reset":
         this.#isDeaf = true;
         return () => this.cut(strike.do === "reset");
       case "error":
-        return () => this.#send(errorAnswer(xid, this.#lastZxid, strike.code));
+        return (zxid) => this.#send(errorAnswer(xid, zxid, strike.code));
       default:
         return null;
     }
@@ -235,7 +235,9 @@ export class FaultyWire extends Duplex implements ClientStream {
       const { instead } = first;
       if (instead === null) return;
       this.#waiting.shift();
-      this.#toClient.add(instead);
+      // A later zxid would tell the client that it has seen events that are still delayed.
+      const zxid = this.#lastZxid;
+      this.#toClient.add(() => instead(zxid));
     }
   }
 

@@ -99,6 +99,31 @@ describe("faults on the wire", () => {
   );
 
   it(
+    "does not give an injected error the zxid of an event that is still delayed",
+    withEngine({}, async ({ connectString, faults }) => {
+      const client = await EngineClient.connect(connectString);
+      const other = await EngineClient.connect(connectString);
+      for (const path of ["/a", "/b"]) {
+        await client.create(path);
+        await client.get(path, true);
+      }
+      const first = faults.add({ do: "delay-event", ms: 60_000, on: { path: "/a" } });
+      faults.add({ do: "delay-event", ms: 60_000, on: { path: "/b" } });
+      faults.add({ do: "error", code: "NoAuth", on: { op: "get" } });
+      const before = await other.set("/a", "x");
+      client.send(Op.get, text("/a"), Buffer.from([0]));
+      await client.ask(Op.ping);
+      await other.set("/b", "x");
+      await client.ask(Op.ping);
+      await first.lift();
+      expect((await client.raw.next())?.xid).to.equal(-1);
+      expect(Number((await client.raw.next())?.zxid)).to.be.at.most(Number(before?.zxid));
+      client.close();
+      other.close();
+    }),
+  );
+
+  it(
     "silence a connection at once, until they are lifted",
     withEngine({}, async ({ connectString, faults }) => {
       const client = await EngineClient.connect(connectString);
