@@ -43,7 +43,8 @@ class LiveSpace implements EngineSpace, ActParts {
     this.root = root;
     this.engine = engine;
     this.faults = engine.faultList(root, () => this);
-    this.tree = new TestTree(client, this.counters, requestBytesMax, root);
+    const hasSession = (id: bigint): boolean => engine.sessions(id, this).length > 0;
+    this.tree = new TestTree(client, this.counters, requestBytesMax, root, hasSession);
   }
 
   hear(event: WireEvent | TreeChange): void {

@@ -63,6 +63,36 @@ describe("two spaces on one server", () => {
     await zk.create("/again");
   });
 
+  it("reject a loaded ephemeral znode whose session belongs elsewhere", async () => {
+    await using own = await connect(ours.connectString);
+    await using neighbor = await connect(theirs.connectString);
+    await using outsider = await connect(server.connectString);
+    const loadFor = ({ session }: typeof own): Promise<void> =>
+      ours.load({ "/plain": "", "/owned": { ephemeral: `0x${session.id.toString(16)}` } });
+    for (const zk of [neighbor, outsider])
+      expect(await refusal(loadFor(zk))).to.match(/^\/owned: session 0x\w+ does not belong to this space/);
+    expect(await ours.tree()).to.deep.equal({});
+    await loadFor(own);
+    expect(await own.ephemerals()).to.deep.equal(["/owned"]);
+  });
+
+  it("do not adopt an outside session that reconnects through their port", async () => {
+    const first = await EngineClient.connect(server.connectString);
+    const second = await EngineClient.again(portOf(ours), first);
+    expect(second.session).to.equal(first.session);
+    expect(await ours.sessions()).to.deep.equal([]);
+    await server.expire("all");
+  });
+
+  it("do not get the znodes of a load that was still running when its space was removed", async () => {
+    const data = "x".repeat(400_000);
+    const loading = ours.load(Object.fromEntries(Array.from({ length: 40 }, (_, i) => [`/n${i}`, data])));
+    const { root } = ours;
+    await ours.remove();
+    await refusal(loading);
+    expect(Object.keys(await server.tree(root))).to.deep.equal([]);
+  });
+
   it("have events and hits of their own", async () => {
     await using zk = await connect(ours.connectString);
     await using other = await connect(theirs.connectString);

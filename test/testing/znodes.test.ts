@@ -3,7 +3,7 @@ import zookeeper from "node-zookeeper-client";
 import { noNode } from "../../src/core/tree/nodeRef.ts";
 import { startEngine } from "../../src/testing/engine/testEngine.ts";
 import { SuperClient } from "../../src/testing/znodes/superClient.ts";
-import { connect } from "../../src/client/node/nodeClient.ts";
+import { connect, queue } from "../../src/client/node/nodeClient.ts";
 import { startTestServer, type TestServer, type TreeForm } from "../../src/testing/startTestServer.ts";
 import { TestTree } from "../../src/testing/znodes/testTree.ts";
 import { TreeCounters } from "../../src/testing/znodes/treeCounters.ts";
@@ -32,6 +32,23 @@ describe("the znodes of a test server", () => {
       () => "resolved",
       (error: Error) => error.message,
     );
+
+  it("show the text of queue items, which load accepts too", async () => {
+    await using zk = await connect(server.connectString);
+    const jobs = queue(zk, "/jobs");
+    await jobs.put("resize 17.png");
+    await jobs.put(new Uint8Array([0]));
+    const tree = await server.tree("/jobs");
+    const item = { base64: "AAEAAQEAAAANcmVzaXplIDE3LnBuZwI=", queueItem: "resize 17.png" };
+    expect(Object.values(tree)).to.deep.equal([item, { base64: "AAEAAQEAAAABAAI=" }]);
+    await server.reset();
+    await server.load({ ...tree, "/jobs/queue-0000000000": { queueItem: "loaded" }, "/copy": item });
+    expect(await server.tree()).to.deep.include({ "/copy": item });
+    expect(new TextDecoder().decode((await jobs.take()).data)).to.equal("loaded");
+    expect(await rejection(server.load({ "/a": { ...item, queueItem: "edited" } }))).to.equal(
+      "/a: queueItem and base64 differ; leave one of them out",
+    );
+  });
 
   it("are read as text, as base64, and with the session that owns them", async () => {
     await client.create("/a", "text");

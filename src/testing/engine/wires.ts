@@ -44,7 +44,7 @@ export class Wires implements WireHost {
   readonly #host: WiresHost;
   readonly #wires = new Set<FaultyWire>();
   readonly #sessionByWire = new WeakMap<FaultyWire, WireSession>();
-  readonly #spaceByWire = new WeakMap<FaultyWire, EngineSpace>();
+  readonly #spaceByWire = new WeakMap<FaultyWire, EngineSpace | null>();
   /** Counts the sessions that belong to no space. */
   readonly #outside = { sessionCount: 0 };
 
@@ -81,8 +81,8 @@ export class Wires implements WireHost {
 
   asked(wire: FaultyWire, { op, paths, sessionId }: AskedRequest): Strike | null {
     const session = this.#sessionByWire.get(wire);
-    const home = op === "connect" ? this.sessions.get(sessionId)?.space : null;
-    if (home !== undefined && home !== null) this.#spaceByWire.set(wire, home);
+    const home = op === "connect" ? this.sessions.get(sessionId)?.space : undefined;
+    if (home !== undefined) this.#spaceByWire.set(wire, home);
     const space = this.#spaceOf(wire);
     const target = { server: wire.server.id, sessionId: session?.id ?? sessionId, op, paths, space };
     // Drawn in any case: faults of the test must not change what chaos does later.

@@ -41,13 +41,24 @@ export class TestTree {
   readonly #requestBytesMax: number;
   readonly #checkpoints = new Map<string, SavedZnodes>();
   readonly #root: string;
+  readonly #hasSession: (id: bigint) => boolean;
+  /** The changes that are in progress. */
+  readonly #pending = new Set<Promise<void>>();
   #lastId = 0;
 
   /**
    * @param requestBytesMax The server's jute.maxbuffer.
    * @param root Of a space: a child of `/`, at which the paths of all calls begin.
+   * @param hasSession Returns whether a session belongs to the space.
    */
-  constructor(client: SuperClient, counters: TreeCounters, requestBytesMax: number, root = "/") {
+  constructor(
+    client: SuperClient,
+    counters: TreeCounters,
+    requestBytesMax: number,
+    root = "/",
+    hasSession: (id: bigint) => boolean = () => true,
+  ) {
+    this.#hasSession = hasSession;
     this.#root = root;
     this.#client = client;
     this.#counters = counters;
@@ -74,10 +85,8 @@ export class TestTree {
       ]);
       const owned = [...wanted].filter(([path, { session }]) => session !== 0n && !existing.has(path));
       for (const [path, { session }] of wanted) {
-        const owner = existing.get(path)?.session;
-        if (session === 0n || (owner === undefined ? this.#client.isAlive(session) : owner === session))
-          continue;
-        const reason = owner === undefined ? "has ended" : "does not own the znode that is there";
+        const reason = session === 0n ? null : this.#findOwnerConflict(session, existing.get(path)?.session);
+        if (reason === null) continue;
         const seen = pathSeenFrom(this.#root, path);
         throw new ZabraError(`${seen}: session ${formatHex(session)} ${reason}`, `leave "ephemeral" out`, {
           code: "CONFLICT",
@@ -87,6 +96,13 @@ export class TestTree {
       for (const [path, { data, session }] of owned)
         await this.#client.createFor(session, path, data, openAcl);
     });
+  }
+
+  /** Returns why a session cannot own a loaded znode, or null. `owner` is that of the existing znode. */
+  #findOwnerConflict(session: bigint, owner: bigint | undefined): string | null {
+    if (owner !== undefined) return owner === session ? null : "does not own the znode that is there";
+    if (!this.#client.isAlive(session)) return "has ended";
+    return this.#hasSession(session) ? null : "does not belong to this space";
   }
 
   /** Deletes all znodes but the root and /zookeeper, and all quotas. A client may have deleted the root. */
@@ -118,6 +134,8 @@ export class TestTree {
 
   /** Deletes the root of a space with all below it, and its quotas. */
   async deleteRoot(): Promise<void> {
+    // A load or rollback that continued would write into the next space that gets this root.
+    await Promise.allSettled(this.#pending);
     await this.#repeat((tree) => this.#write(this.#deleteOps(tree, () => false)));
   }
 
@@ -180,6 +198,12 @@ export class TestTree {
 
   /** Plans and carries out a change again as long as clients, or a member that stops, get in its way. */
   async #repeat(change: (tree: Tree) => Promise<void>): Promise<void> {
+    const done = this.#retry(change);
+    this.#pending.add(done);
+    await done.finally(() => this.#pending.delete(done));
+  }
+
+  async #retry(change: (tree: Tree) => Promise<void>): Promise<void> {
     for (let tries = 1; ; tries++) {
       const tree = await this.#client.tree();
       try {

@@ -1,4 +1,5 @@
 import { formatHex } from "../../../protocol/longs.ts";
+import { packItem, unpackItem } from "../../client/queueItemForm.ts";
 import { textOfData } from "../../core/changes/dataText.ts";
 import { validatePath } from "../../core/paths/paths.ts";
 import { ZabraError } from "../../core/zabraError.ts";
@@ -14,6 +15,11 @@ export type TreeEntry =
       readonly data?: string | null;
       /** Any other data. */
       readonly base64?: string;
+      /**
+       * The text of a queue item, next to its `base64`. In `load`, it creates an item by itself. Only Curator's
+       * `putMulti` writes several messages, which are separated by line breaks here.
+       */
+      readonly queueItem?: string;
       /** Id of the session that owns the znode. */
       readonly ephemeral?: string;
     };
@@ -31,10 +37,24 @@ export interface Described {
 /** Returns the entry of a znode. No data reads as "". */
 export function entryOf({ data, session }: Described): TreeEntry {
   const text = data === null ? "" : textOfData(data);
-  const binary = text === null && data !== null ? { base64: Buffer.from(data).toString("base64") } : null;
+  const binary = text === null && data !== null ? describeBinary(data) : null;
   if (session === 0n) return binary ?? text;
   const ephemeral = formatHex(session);
   return binary === null ? { data: text, ephemeral } : { ...binary, ephemeral };
+}
+
+function describeBinary(data: Uint8Array): { base64: string; queueItem?: string } {
+  const base64 = Buffer.from(data).toString("base64");
+  const queueItem = decodeQueueItem(data);
+  return queueItem === null ? { base64 } : { base64, queueItem };
+}
+
+/** Returns the text of a queue item, or null if the data is no item or its messages are not text. */
+function decodeQueueItem(data: Uint8Array): string | null {
+  const messages = unpackItem(data);
+  if (messages.length === 0 || messages[0] === data) return null;
+  const texts = messages.map(textOfData);
+  return texts.includes(null) ? null : texts.join("\n");
 }
 
 /** Tells whether a path belongs to the server itself. */
@@ -66,7 +86,7 @@ export function describedIn(form: unknown, root: string): Map<string, Described>
   return found;
 }
 
-const fields: ReadonlySet<string> = new Set(["data", "base64", "ephemeral"]);
+const fields: ReadonlySet<string> = new Set(["data", "base64", "queueItem", "ephemeral"]);
 
 function described(path: string, entry: unknown): Described {
   if (typeof entry === "string") return { data: Buffer.from(entry), session: 0n };
@@ -76,13 +96,21 @@ function described(path: string, entry: unknown): Described {
   if (typeof entry !== "object" || Array.isArray(entry)) throw wrong(`found ${JSON.stringify(entry)}`);
   const unknown = Object.keys(entry).find((name) => !fields.has(name));
   if (unknown !== undefined) throw wrong(`there is no field ${JSON.stringify(unknown)}`);
-  const { data, base64, ephemeral = "0x0" }: Record<string, unknown> = { ...entry };
+  const { data, base64, queueItem, ephemeral = "0x0" }: Record<string, unknown> = { ...entry };
   const session = sessionIn(ephemeral);
   if (session === undefined) throw wrong("ephemeral is no id of a session such as 0x1000a2b3c4d0000");
   if (data !== undefined && base64 !== undefined) throw wrong("it has data and base64");
   if (base64 !== undefined) {
     if (typeof base64 !== "string" || !isBase64(base64)) throw wrong("base64 is not base64");
-    return { data: Buffer.from(base64, "base64"), session };
+    const bytes = Buffer.from(base64, "base64");
+    if (queueItem !== undefined && queueItem !== decodeQueueItem(bytes))
+      throw new ZabraError(`${path}: queueItem and base64 differ`, "leave one of them out");
+    return { data: bytes, session };
+  }
+  if (queueItem !== undefined) {
+    if (typeof queueItem !== "string") throw wrong("queueItem is not text");
+    if (data !== undefined) throw wrong("it has data and queueItem");
+    return { data: packItem(Buffer.from(queueItem)), session };
   }
   if (data === undefined || data === null) return { data: null, session };
   if (typeof data !== "string") throw wrong("data is no text");
