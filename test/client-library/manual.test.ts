@@ -12,7 +12,7 @@ const examples = Array.from(manual.matchAll(/^```js\n(.*?)^```/gms), ([, code]) 
 async function run(example: string, place: string): Promise<string[]> {
   const code = example
     .replace(/^import (\{.*\}) from "zabra\/client";/m, "const $1 = client;")
-    .replace("127.0.0.1:2181", place);
+    .replaceAll("127.0.0.1:2181", place);
   const lines: string[] = [];
   const console = { log: (...words: unknown[]) => lines.push(words.map(String).join(" ")) };
   const client = await import("../../src/client/node/nodeClient.ts");

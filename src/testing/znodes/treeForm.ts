@@ -16,8 +16,8 @@ export type TreeEntry =
       /** Any other data. */
       readonly base64?: string;
       /**
-       * The text of a queue item, next to its `base64`. In `load`, it creates an item by itself. Only Curator's
-       * `putMulti` writes several messages, which are separated by line breaks here.
+       * The text of a queue item, next to its `base64`. In `load`, it creates an item by itself. If
+       * Curator's `putMulti` wrote several messages, line breaks separate them.
        */
       readonly queueItem?: string;
       /** Id of the session that owns the znode. */
