@@ -16,10 +16,12 @@ import { LastingFault } from "./lastingFault.ts";
 import { ServerConnection, type Welcome } from "./serverConnection.ts";
 import { ServerList } from "./serverList.ts";
 import { SessionProof } from "./sessionProof.ts";
+import { unless } from "./unless.ts";
 import { findWritable } from "./writableServer.ts";
 import {
   AuthFailedError,
   ConnectionLossError,
+  NoAuthError,
   NotReadOnlyError,
   SessionClosedRequireAuthError,
   SessionExpiredError,
@@ -46,8 +48,9 @@ export interface SessionEnd {
 
 /** What is done on each connection before the requests of the caller. */
 export interface Entrance {
-  /** Logs in and sets watches again. `sinceZxid` is the last zxid that the session has heard of. */
-  enter(ask: Ask, sinceZxid: bigint, server: ServerAddress): Promise<void>;
+  logIn(ask: Ask, server: ServerAddress): Promise<void>;
+  /** `sinceZxid` is the last zxid that the session has seen. */
+  renewWatches(ask: Ask, sinceZxid: bigint): Promise<void>;
   onEvent(event: WatcherEvent, zxid: bigint): void;
 }
 
@@ -78,8 +81,8 @@ export class ClientSession {
   readonly ended: Promise<SessionEnd>;
   /** Resolves when the first server has let the session in. */
   readonly opened: Promise<void>;
-  /** Resolves if trying further is no use: each server has failed for a reason that lasts. */
-  readonly hopeless: Promise<void>;
+  /** Resolves with the last error if retrying is useless: each server has failed for a reason that lasts. */
+  readonly hopeless: Promise<Error>;
   /** Until when the session lives for certain. */
   readonly proof: SessionProof;
   readonly world: ClientWorld;
@@ -94,12 +97,14 @@ export class ClientSession {
   #end: SessionEnd | null = null;
   #resolveEnd: (end: SessionEnd) => void = () => {};
   #resolveOpened: () => void = () => {};
-  #resolveHopeless: () => void = () => {};
+  #resolveHopeless: (reason: Error) => void = () => {};
   #id = 0n;
   #password: Uint8Array = new Uint8Array(16);
   #timeoutMs: number;
   #lastZxid = 0n;
   #lastXid = 0;
+  /** When the last established connection ended. */
+  #disconnectedMs = Infinity;
   /** Why the last connections were lost or refused. */
   #reasons: Error[] = [];
   /** Connections in a row that have failed for reasons that last. */
@@ -108,6 +113,7 @@ export class ClientSession {
   #closing: AnyCall | null = null;
   /** Servers that may still be tried to end the session. */
   #closingTries = 0;
+  #expiry: SessionExpiredError | null = null;
   #isReadOnly = false;
   /** False as long as no server knows the session but one that was cut off from the others. */
   #isKnown = false;
@@ -208,9 +214,17 @@ export class ClientSession {
       call.answer.then(done, done);
       this.#closing = call;
       this.#closingTries = this.#servers.length;
+      // Another client can take a lock before the reply to this request arrives.
+      this.proof.revoke();
       this.#wake();
     }
     await this.ended;
+  }
+
+  /** Closes the session, but reports an expiry, so that iterations over its watches fail instead of ending. */
+  expire(error: SessionExpiredError): Promise<void> {
+    this.#expiry = error;
+    return this.close();
   }
 
   /** Ends the session without a word to the servers, which keep it until its timeout. */
@@ -256,6 +270,11 @@ export class ClientSession {
 
   /** Uses one connection from its beginning to its end. */
   async #connectOnce(): Promise<void> {
+    // A server with older data drops the connection without saying why. Suspect that once the session timeout
+    // has passed, or after the first failure if there is no other server to try.
+    const suspectsDataLoss =
+      this.world.nowMs() - this.#disconnectedMs > this.#timeoutMs ||
+      (this.#servers.length === 1 && this.#servers.isRoundOver);
     const server = this.#servers.take();
     const connection = new ServerConnection(
       this.world,
@@ -272,7 +291,7 @@ export class ClientSession {
     connection.lastXid = this.#lastXid;
     this.#drop = () => connection.drop(new Error("the session has ended"));
     try {
-      await this.#enter(connection, server);
+      await this.#enter(connection, server, suspectsDataLoss);
       // The session may have ended meanwhile.
       if (this.#end === null) this.#connected(connection);
     } catch (error) {
@@ -286,7 +305,9 @@ export class ClientSession {
     if (this.#state !== "connecting" && this.world.nowMs() - sinceMs > goodMs) this.#servers.wasGood();
     if (this.#end !== null) return;
     this.#keepUnanswered(connection.takeUnanswered());
-    if (this.#state !== "connecting") this.#become("connecting");
+    if (this.#state === "connecting") return;
+    this.#disconnectedMs = this.world.nowMs();
+    this.#become("connecting");
   }
 
   #become(state: SessionState): void {
@@ -297,14 +318,19 @@ export class ClientSession {
   #note(reason: Error): void {
     this.#reasons = [...this.#reasons, reason].slice(-Math.min(reasonsMax, this.#servers.length));
     this.#uselessTries = reason instanceof LastingFault ? this.#uselessTries + 1 : 0;
-    if (this.#id === 0n && this.#uselessTries >= this.#servers.length) this.#resolveHopeless();
+    if (this.#id === 0n && this.#uselessTries >= this.#servers.length) this.#resolveHopeless(reason);
   }
 
-  async #enter(connection: ServerConnection, server: ServerAddress): Promise<void> {
+  async #enter(
+    connection: ServerConnection,
+    server: ServerAddress,
+    suspectsDataLoss: boolean,
+  ): Promise<void> {
     const sinceZxid = this.#lastZxid;
     const welcome = await connection.open(
       {
-        lastZxidSeen: sinceZxid,
+        // With 0, a server that is behind responds too, and the client compares the zxids itself.
+        lastZxidSeen: suspectsDataLoss ? 0n : sinceZxid,
         timeOut: this.#options.sessionTimeoutMs,
         sessionId: this.#isKnown ? this.#id : 0n,
         passwd: this.#password,
@@ -315,17 +341,22 @@ export class ClientSession {
     if (welcome.timeOut <= 0) return this.#finish("expired", new SessionExpiredError());
     this.#know(welcome);
     this.#isReadOnly = welcome.isReadOnly;
+    const ask: Ask = async (type, record, xid) => {
+      const call = new Call(type, "", record);
+      connection.send(call, xid);
+      void connection.ended.then((reason) => call.fail(reason));
+      return call.answer;
+    };
     try {
-      await this.#entrance.enter(
-        async (type, record, xid) => {
-          const call = new Call(type, "", record);
-          connection.send(call, xid);
-          void connection.ended.then((reason) => call.fail(reason));
-          return call.answer;
-        },
-        sinceZxid,
-        server,
-      );
+      await this.#entrance.logIn(ask, server);
+      if (suspectsDataLoss && (await hasLostData(ask, sinceZxid))) {
+        this.proof.revoke();
+        // Otherwise the session's restored ephemeral znodes would stay until its timeout.
+        await ask(OpCode.closeSession, {}).catch(() => {});
+        const why = "the session has expired because the servers came back with older data; connect again";
+        return this.#finish("expired", new SessionExpiredError("", why));
+      }
+      await this.#entrance.renewWatches(ask, sinceZxid);
     } catch (error) {
       if (error instanceof AuthFailedError || error instanceof SessionClosedRequireAuthError)
         this.#finish("auth-failed", error);
@@ -384,6 +415,7 @@ export class ClientSession {
 
   #finish(reason: SessionEnd["reason"], error: ZooKeeperError): void {
     if (this.#end !== null) return;
+    if (reason === "closed" && this.#expiry !== null) return this.#finish("expired", this.#expiry);
     this.#end = { reason, error };
     const connection = this.#connection;
     this.#wake();
@@ -393,6 +425,14 @@ export class ClientSession {
     this.#resolveEnd(this.#end);
     this.#become(reason);
   }
+}
+
+/** Returns true if the ensemble lacks a zxid. A member that merely lags behind has it after a sync. */
+async function hasLostData(ask: Ask, seenZxid: bigint): Promise<boolean> {
+  if (seenZxid === 0n) return false;
+  // Read first, because a server that is current may be unable to sync.
+  const read = await ask(OpCode.exists, { path: "/", watch: false }).catch(unless(NoAuthError, { zxid: 0n }));
+  return read.zxid < seenZxid && (await ask(OpCode.sync, { path: "/" })).zxid < seenZxid;
 }
 
 function lossOf({ path, bytes, isSuspect }: AnyCall): ConnectionLossError {

@@ -72,13 +72,13 @@ export async function connectWith(
     if (isFirst) session.abandon(noServer(connectString, why));
   };
   const session: ClientSession = new ClientSession(world, options, {
-    async enter(ask, sinceZxid, { host }) {
+    async logIn(ask, { host }) {
       // What is left of the timeout is for telling why.
       const place = { host, patienceMs: sessionTimeoutMs / 2, onKdcAway };
       await logIn(world, ask, { ...form, auth: identities }, place);
       isFirst = false;
-      await watches.renew(ask, sinceZxid);
     },
+    renewWatches: (ask, sinceZxid) => watches.renew(ask, sinceZxid),
     onEvent: (event, zxid) => watches.onEvent(event, zxid),
   });
   void session.ended.then(({ reason, error }) => watches.end(reason === "closed" ? null : error));
@@ -108,8 +108,9 @@ async function opened(
   sessionTimeoutMs: number,
   given: AbortSignal | undefined,
 ): Promise<void> {
-  const giveUp = (why: string): void => session.abandon(noServer(connectString, why));
-  const fail = (): void => giveUp(session.lastReasons);
+  const giveUp = (why: string, cause?: Error): void =>
+    session.abandon(Object.assign(noServer(connectString, why), cause && { cause }));
+  const fail = (cause?: Error): void => giveUp(session.lastReasons, cause);
   const cancel = afterReading(world, Math.max(welcomeMsMin, sessionTimeoutMs), fail);
   void session.hopeless.then(fail);
   const abort = (): void => giveUp("the caller has given up");

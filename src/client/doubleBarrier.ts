@@ -1,13 +1,13 @@
 import { until, untilGone } from "./changedPaths.ts";
 import { holdPlace, type HeldLock } from "./holding.ts";
-import { again, childOf, namesIn, newMark, remove } from "./lostAnswers.ts";
+import { childOf, isRetryable, namesIn, newMark, remove } from "./lostAnswers.ts";
+import type { MultiOp } from "./multiForm.ts";
 import { NamedPlace } from "./namedPlace.ts";
 import { checkOptions, signal as signalKind, type OptionKinds } from "../core/optionKinds.ts";
 import { checkRecipe, count, recipeAcl, type AclOptions } from "./recipeCall.ts";
 import { requestKinds, type RequestOptions } from "./requestOptions.ts";
-import { unless } from "./unless.ts";
 import type { ZooKeeper } from "./zooKeeper.ts";
-import { NodeExistsError } from "./zooKeeperErrors.ts";
+import { NodeExistsError, NoNodeError } from "./zooKeeperErrors.ts";
 
 export interface DoubleBarrierOptions extends RequestOptions, AclOptions {
   /** How many take part. All who use the path must give the same number. */
@@ -30,7 +30,10 @@ const barrierKinds: OptionKinds<DoubleBarrierOptions> = {
   acl: recipeAcl,
 };
 
-/** The child that tells that all have entered, as in Curator's DistributedDoubleBarrier. */
+/**
+ * The child that signals that all have entered, as in Curator's DistributedDoubleBarrier. A znode is a member
+ * of the current round if it was created before the last change of this child.
+ */
 const ready = "ready";
 
 /**
@@ -46,7 +49,9 @@ export async function doubleBarrier(
   const place = new NamedPlace(zk, childOf(path, newMark(zk)), options.acl);
   const reach = async (signal: AbortSignal | undefined): Promise<string> => {
     await place.enter("", signal);
-    await until(zk, [childOf(path, ready)], signal, () => haveAllEntered(zk, path, place.path, options));
+    await until(zk, [childOf(path, ready), place.path], signal, () =>
+      tryEnter(zk, path, place.path, options),
+    );
     return place.path;
   };
   const held = await holdPlace(zk, "place", { reach, leave: () => place.leave() }, options.signal);
@@ -66,47 +71,81 @@ export async function doubleBarrier(
   };
 }
 
-async function haveAllEntered(
+interface BarrierState {
+  readonly hasReady: boolean;
+  /** The paths of the members of the current round, sorted. */
+  readonly inside: readonly string[];
+  /** The paths of the znodes that wait to enter. */
+  readonly waiting: readonly string[];
+}
+
+async function readState(
+  zk: ZooKeeper,
+  folder: string,
+  signal: AbortSignal | undefined,
+): Promise<BarrierState> {
+  const readZxid = async (): Promise<bigint> =>
+    (await zk.exists(childOf(folder, ready), { signal }))?.mzxid ?? 0n;
+  for (;;) {
+    const [readyZxid, names] = await Promise.all([readZxid(), namesIn(zk, folder, signal)]);
+    const paths = names.filter((name) => name !== ready).map((name) => childOf(folder, name));
+    const reads = paths.map((path) => zk.exists(path, { signal }));
+    const [stats, laterZxid] = await Promise.all([Promise.all(reads), readZxid()]);
+    // Otherwise a member has joined that the list may lack.
+    if (laterZxid !== readyZxid) continue;
+    const [inside, waiting]: string[][] = [[], []];
+    stats.forEach((stat, i) => stat && (stat.czxid < readyZxid ? inside : waiting).push(paths[i]));
+    return { hasReady: readyZxid > 0n, inside, waiting };
+  }
+}
+
+/** Joins the round that is in progress, or starts one if enough members wait. Resolves with false otherwise. */
+async function tryEnter(
   zk: ZooKeeper,
   folder: string,
   own: string,
   { members, acl, signal }: DoubleBarrierOptions,
 ): Promise<boolean> {
-  const sign = childOf(folder, ready);
-  const [signed, entered] = await Promise.all([zk.exists(sign, { signal }), zk.exists(own, { signal })]);
-  // Without its znode, the member enters again.
-  if (entered === null || (signed !== null && signed.mzxid > entered.czxid)) return true;
-  const names = (await namesIn(zk, folder, signal)).filter((name) => name !== ready);
-  if (names.length >= members) {
-    const create = (): Promise<unknown> => zk.create(sign, "", { acl, signal });
-    if ((await again(create).catch(unless(NodeExistsError, null))) === null)
-      await again(() => zk.set(sign, "", { signal }));
-    return true;
+  const readyPath = childOf(folder, ready);
+  for (;;) {
+    const { hasReady, inside, waiting } = await readState(zk, folder, signal);
+    // If its znode is missing, the caller creates it again.
+    if (!waiting.includes(own)) return true;
+    if (inside.length === 0 && waiting.length < members) return false;
+    // The check keeps a member from joining a round that has just ended.
+    const ops: MultiOp[] = [
+      { check: inside[0] ?? own },
+      hasReady ? { set: readyPath, data: "" } : { create: readyPath, acl },
+    ];
+    await zk.multi(ops, { signal }).catch((error: unknown) => {
+      if (!(error instanceof NoNodeError || error instanceof NodeExistsError || isRetryable(error)))
+        throw error;
+    });
   }
-  if (signed === null) return false;
-  // The sign is that of a round that is under way, or of one whose members have all lost their sessions.
-  const stats = await Promise.all(names.map((name) => zk.exists(childOf(folder, name), { signal })));
-  return stats.some((stat) => stat !== null && stat.czxid < signed.mzxid);
 }
 
-/** The member with the lowest name stays until the others have gone, and they wait for that one alone. */
+/**
+ * The member with the lowest name stays until the others have left, and they watch only that member. A member
+ * can rejoin at any time, so the membership is read again after each wait.
+ */
 async function leaveTogether(
   zk: ZooKeeper,
   folder: string,
   held: HeldLock,
   signal: AbortSignal | undefined,
 ): Promise<void> {
-  let names = await namesIn(zk, folder, signal);
-  // Members that come later belong to the next round.
-  let round = names.filter((name) => name !== ready).map((name) => childOf(folder, name));
-  while (round.some((each) => each !== held.path)) {
-    const [lowest, ...others] = round;
-    if (lowest !== held.path) await held.release();
-    for (const each of lowest === held.path ? others : [lowest]) await untilGone(zk, each, signal);
-    names = await namesIn(zk, folder, signal);
-    const present = new Set(names.map((name) => childOf(folder, name)));
-    round = round.filter((each) => present.has(each));
+  for (;;) {
+    const { hasReady, inside, waiting } = await readState(zk, folder, signal);
+    const [lowest, ...others] = inside;
+    if (lowest === held.path && others.length > 0) {
+      for (const other of others) await untilGone(zk, other, signal);
+      continue;
+    }
+    await held.release();
+    if (lowest === undefined) {
+      if (hasReady && waiting.length === 0) await remove(zk, childOf(folder, ready));
+      return;
+    }
+    await untilGone(zk, lowest, signal);
   }
-  if (names.includes(ready) && names.length === round.length + 1) await remove(zk, childOf(folder, ready));
-  await held.release();
 }

@@ -68,6 +68,11 @@ export function followLeader(
   });
 }
 
+/** Identifies the last change of a znode. Servers that were restored from a backup reuse zxids. */
+export function revisionOf(stat: Stat | undefined): string | undefined {
+  return stat && `${stat.mzxid} ${stat.mtime}`;
+}
+
 async function read(zk: ZooKeeper, path: string, options: RequestOptions): Promise<Found | null> {
   const found = await zk.get(path, options).catch(unless(NoNodeError, null));
   return found === null ? null : { path, ...found };
@@ -95,7 +100,7 @@ async function* changesOf(
     let last: string | null = null;
     while (!controller.signal.aborted) {
       const found = await look({ signal: controller.signal });
-      const state = found === null ? "" : `${found.path} ${found.stat.mzxid}`;
+      const state = found === null ? "" : `${found.path} ${revisionOf(found.stat)}`;
       if (state !== last) yield found;
       last = state;
       if ((await watch.next()).done === true) return;

@@ -1,6 +1,8 @@
+import { LockLostError, outageListeners } from "./lockLoss.ts";
 import { again } from "./lostAnswers.ts";
 import type { Watch } from "./watchReader.ts";
 import { sessionOf, type ZooKeeper } from "./zooKeeper.ts";
+import { ConnectionLossError } from "./zooKeeperErrors.ts";
 
 /** A lock that this session holds. A lease, a term as leader and a place in a group are held alike. */
 export interface HeldLock {
@@ -12,9 +14,9 @@ export interface HeldLock {
    */
   readonly token: bigint;
   /**
-   * Fires when somebody else may hold the lock: the session has ended, the znode is gone, or the majority of
-   * the servers has not answered for the session timeout. So the session asks it each third of that time. It
-   * does not fire at a mere reconnect, nor after a release.
+   * Fires when another client may hold the lock: the session has ended or is being closed, the znode is gone,
+   * or no quorum has responded for the session timeout. It does not fire at a short reconnect or after a
+   * release. A lost lock is released automatically, so it never becomes valid again.
    */
   readonly lost: AbortSignal;
   /**
@@ -40,25 +42,38 @@ export async function holdPlace(
   place: Place,
   signal: AbortSignal | undefined,
 ): Promise<HeldLock> {
-  const { proof } = sessionOf(zk);
   try {
     for (;;) {
       const path = await place.reach(signal);
-      // A server that is cut off does not know that the session has expired.
-      if (!proof.isFresh) await zk.sync({ signal });
       const watch = zk.watch(path);
-      const stat = await zk.exists(path, { signal }).catch(async (error: unknown) => {
+      const token = await confirmOwnership(zk, path, signal).catch(async (error: unknown) => {
         await watch.return();
         throw error;
       });
-      if (stat?.ephemeralOwner === zk.session.id)
-        return hold(zk, place, { what, path, token: stat.czxid, watch });
+      if (token !== null) return hold(zk, place, { what, path, token, watch });
       await watch.return();
     }
   } catch (error) {
     // The caller need not wait for that. It may take a reconnect.
     place.leave().catch(() => {});
     throw error;
+  }
+}
+
+/** Resolves with the czxid of a znode that this session owns, or with null, once the session is known to live. */
+async function confirmOwnership(
+  zk: ZooKeeper,
+  path: string,
+  signal: AbortSignal | undefined,
+): Promise<bigint | null> {
+  const session = sessionOf(zk);
+  for (;;) {
+    // A partitioned server does not know that the session has expired.
+    const synced = session.proof.isFresh ? null : zk.sync({ signal });
+    const [stat] = await Promise.all([zk.exists(path, { signal }), synced]);
+    // The read may have waited out an outage.
+    if (session.proof.isUsable && !session.hasEnded)
+      return stat?.ephemeralOwner === session.id ? stat.czxid : null;
   }
 }
 
@@ -72,39 +87,50 @@ interface Holding {
 function hold(zk: ZooKeeper, place: Place, { what, path, token, watch }: Holding): HeldLock {
   const session = sessionOf(zk);
   const controller = new AbortController();
+  let released: Promise<void> | null = null;
   let isHeld = true;
-  let cancel = (): void => {};
-  const lookAtSession = (): void => {
-    if (session.hasEnded) lose(`the session is ${session.state}`);
-  };
-  const stopLooking = session.onState(lookAtSession);
+  const cancels: (() => void)[] = [];
   const stop = (): void => {
     isHeld = false;
-    cancel();
-    stopLooking();
+    for (const cancel of cancels) cancel();
     void watch.return();
   };
-  const lose = (why: string): void => {
-    if (!isHeld) return;
-    stop();
-    controller.abort(new Error(`the ${what} ${path} is lost: ${why}`));
-  };
-  cancel = session.proof.whenTooOld(() =>
-    lose("the majority of the servers has not answered for the session timeout"),
-  );
-  lookAtSession();
-  const follow = async (): Promise<void> => {
-    for await (const { type } of watch)
-      if (type === "deleted" || (type === "missed" && (await again(() => zk.exists(path)))?.czxid !== token))
-        return lose("its znode was deleted");
-  };
-  // The end of the session is noticed elsewhere.
-  follow().catch(() => {});
-  let released: Promise<void> | null = null;
   const release = (): Promise<void> => {
     stop();
     return (released ??= leaveSoon(zk, place));
   };
+  const lose = (why: string, isOutage = false): void => {
+    if (!isHeld) return;
+    stop();
+    const error = new LockLostError(`the ${what} ${path} is lost: ${why}`);
+    controller.abort(error);
+    // The session may have survived, and its znode would block all other clients.
+    release().catch(() => {});
+    if (isOutage) outageListeners.get(zk)?.(error);
+  };
+  const verify = async (): Promise<void> => {
+    const stat = await again(() => zk.exists(path));
+    if (stat?.czxid !== token || stat.ephemeralOwner !== session.id) lose("its znode was deleted", true);
+  };
+  const follow = async (): Promise<void> => {
+    for await (const { type } of watch)
+      if (type === "deleted") lose("its znode was deleted");
+      else if (type === "missed") await verify();
+  };
+  const handleWatchError = (error: unknown): void => {
+    if (error instanceof ConnectionLossError) lose("its znode cannot be watched", true);
+  };
+  cancels.push(
+    session.onState((state) => {
+      if (session.hasEnded) lose(`the session is ${state}`);
+    }),
+    session.proof.whenTooOld(() => {
+      if (session.proof.isRevoked) lose("the session is ending");
+      else lose("the majority of the servers has not answered for the session timeout", true);
+    }),
+    // An event may be queued already. Let the caller add its listener first.
+    session.world.after(0, () => void follow().catch(handleWatchError)),
+  );
   return {
     path,
     token,

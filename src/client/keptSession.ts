@@ -1,6 +1,8 @@
-import type { ClientWorld } from "./clientWorld.ts";
+import { Backoff } from "./backoff.ts";
+import type { ClientSession } from "./clientSession.ts";
 import { abortable } from "./inTurn.ts";
-import { onAbort } from "./onAbort.ts";
+import { LastingFault } from "./lastingFault.ts";
+import { LockLostError, outageListeners } from "./lockLoss.ts";
 import { checkOptions, shown, type OptionKinds } from "../core/optionKinds.ts";
 import { asError } from "../core/thrown.ts";
 import { callback } from "./recipeCall.ts";
@@ -11,21 +13,32 @@ import { ConnectionLossError, SessionExpiredError } from "./zooKeeperErrors.ts";
 
 export interface KeepOptions {
   /**
-   * Runs in each session: it joins groups, opens caches, or works for as long as the session lasts. `ended`
-   * fires at the end of that session. After a `ConnectionLossError` it runs again, in a new session.
+   * Runs in each session, for example to join groups and open caches. `ended` fires when that session ends or
+   * is about to be replaced. After a `ConnectionLossError` or a lost lock, `setup` runs again in a new session.
    */
-  readonly setup?: (zk: ZooKeeper, ended: AbortSignal) => unknown;
-  /** Hears why a session was replaced, and why a new one could not be opened yet. */
+  readonly setup?: Task<unknown>;
+  /**
+   * Receives the cause of each retry, and a `ConnectionLossError` once per session timeout during an outage.
+   * Without it, connection errors go to `console.warn`.
+   */
   readonly onError?: (error: unknown) => unknown;
 }
+
+type Task<T> = (zk: ZooKeeper, ended: AbortSignal) => T | Promise<T>;
 
 /** One session after the other. */
 export interface KeptSession {
   /** Resolves with the present session when its `setup` has returned. Between two sessions it waits. */
   session(options?: RequestOptions): Promise<ZooKeeper>;
   /**
-   * Resolves after `close`. Rejects with what another session cannot mend: the first one cannot be opened, a
-   * login is refused, or `setup` throws an error of its own.
+   * Runs `task` in the current session and resolves with its result. If the task fails because its session,
+   * connection or lock was lost, it runs again, so it must be safe to repeat. Rejects with any other error of
+   * the task, and with a `SessionExpiredError` after `close`. `signal` stops the retries.
+   */
+  run<T>(task: Task<T>, options?: RequestOptions): Promise<T>;
+  /**
+   * Resolves after `close`. Rejects if retrying cannot help: an option, host name or certificate is wrong at
+   * the first connection, authentication fails, or `setup` throws an error of its own.
    */
   readonly closed: Promise<void>;
   /** Ends the present session, and opens no other. Closing that session itself does the same. */
@@ -36,27 +49,29 @@ export interface KeptSession {
 
 type Open = (signal: AbortSignal) => Promise<ZooKeeper>;
 
+interface ReadySession {
+  readonly zk: ZooKeeper;
+  readonly ended: AbortSignal;
+}
+
 const keepKinds: OptionKinds<KeepOptions> = { setup: callback, onError: callback };
 
-/** The pause before a new session doubles from the first to the second number while the tries fail, in ms. */
-const pauseMsMin = 100;
-const pauseMsMax = 5000;
-
 /**
- * Opens a session, and a new one after each expiry. `open` is a function such as
- * `(signal) => connect("a:2181", { signal })`.
+ * Opens a session, and a new one after it has expired or an outage has cost it a lock. `open` is a function
+ * such as `(signal) => connect("a:2181", { signal })`.
  */
 export function keepSession(open: Open, options: KeepOptions = {}): KeptSession {
   if (typeof open !== "function")
     throw new TypeError(`keepSession takes a function such as () => connect(…), and not ${shown(open)}`);
   checkOptions("keepSession", options, keepKinds);
   const closing = new AbortController();
-  let present: ZooKeeper | null = null;
+  const { onError = warnOfConnectionLoss } = options;
+  let present: ReadySession | null = null;
   let end: { readonly error: unknown } | null = null;
   const waiters = new Set<() => void>();
   const wake = (): void => waiters.forEach((each) => each());
-  const closed = keep(open, options, closing.signal, (zk) => {
-    present = zk;
+  const closed = keep(open, { ...options, onError }, closing.signal, (ready) => {
+    present = ready;
     wake();
   }).then(
     () => {
@@ -75,42 +90,91 @@ export function keepSession(open: Open, options: KeepOptions = {}): KeptSession 
     closing.abort();
     return closed.catch(() => {});
   };
-  const session = async (given: RequestOptions = {}): Promise<ZooKeeper> => {
-    checkOptions("session", given, requestKinds);
+  const nextReady = async (signal: AbortSignal | undefined): Promise<ReadySession> => {
     for (;;) {
       if (end !== null) throw end.error;
-      if (present !== null && !sessionOf(present).hasEnded) return present;
+      if (present !== null && isUsable(present)) return present;
       let waiter = (): void => {};
       const woken = new Promise<void>((resolve) => waiters.add((waiter = resolve)));
-      await abortable(woken, given.signal).finally(() => waiters.delete(waiter));
+      await abortable(woken, signal).finally(() => waiters.delete(waiter));
     }
   };
-  return { session, closed, close, [Symbol.asyncDispose]: close };
+  return {
+    async session(given = {}) {
+      checkOptions("session", given, requestKinds);
+      return (await nextReady(given.signal)).zk;
+    },
+    async run(task, given = {}) {
+      if (typeof task !== "function") throw new TypeError(`the task is ${shown(task)}; write a function`);
+      checkOptions("run", given, requestKinds);
+      return runTask(task, nextReady, onError, given.signal);
+    },
+    closed,
+    close,
+    [Symbol.asyncDispose]: close,
+  };
+}
+
+function warnOfConnectionLoss(error: unknown): void {
+  if (error instanceof ConnectionLossError) console.warn(`zabra/client: ${error.message}; retrying`);
+}
+
+function isUsable({ zk, ended }: ReadySession): boolean {
+  const { hasEnded, isClosing } = sessionOf(zk);
+  return !ended.aborted && !hasEnded && !isClosing;
+}
+
+/** Also checks the cause, because Node's APIs wrap the reason of a signal in an AbortError. */
+function isCausedBy(error: unknown, ...classes: (new () => Error)[]): boolean {
+  return classes.some((each) => error instanceof each || asError(error).cause instanceof each);
+}
+
+function isRecoverable(error: unknown): boolean {
+  return isCausedBy(error, ConnectionLossError, SessionExpiredError, LockLostError);
+}
+
+async function runTask<T>(
+  task: Task<T>,
+  nextReady: (signal: AbortSignal | undefined) => Promise<ReadySession>,
+  onError: KeepOptions["onError"],
+  signal: AbortSignal | undefined,
+): Promise<T> {
+  const backoff = new Backoff();
+  for (;;) {
+    signal?.throwIfAborted();
+    const ready = await nextReady(signal);
+    backoff.start(sessionOf(ready.zk).world);
+    try {
+      return await task(ready.zk, ready.ended);
+    } catch (error) {
+      if (!isRecoverable(error)) throw error;
+      // The end of a session is reported once, not for each task.
+      if (!isUsable(ready)) continue;
+      tell(onError, error);
+      await backoff.wait(signal);
+    }
+  }
 }
 
 async function keep(
   open: Open,
   options: KeepOptions,
   closing: AbortSignal,
-  onReady: (zk: ZooKeeper) => void,
+  onReady: (ready: ReadySession) => void,
 ): Promise<void> {
-  let world: ClientWorld | null = null;
-  for (let pauseMs = pauseMsMin; !closing.aborted; pauseMs = Math.min(2 * pauseMs, pauseMsMax)) {
-    let sinceMs = Infinity;
+  const backoff = new Backoff();
+  for (let hasConnected = false; !closing.aborted;)
     try {
       const zk = await open(closing);
-      world = sessionOf(zk).world;
-      sinceMs = world.nowMs();
+      hasConnected = true;
+      backoff.start(sessionOf(zk).world);
       return await use(zk, options, closing, onReady);
     } catch (error) {
       if (closing.aborted) return;
-      const mayPass = error instanceof ConnectionLossError || error instanceof SessionExpiredError;
-      if (world === null || !mayPass) throw error;
+      if (!isRecoverable(error) || (!hasConnected && isCausedBy(error, LastingFault))) throw error;
       tell(options.onError, error);
-      if (world.nowMs() - sinceMs > pauseMsMax) pauseMs = pauseMsMin;
-      await pause(world, pauseMs, closing);
+      await backoff.wait(closing);
     }
-  }
 }
 
 /** Resolves when the session is closed, and rejects with any other reason for its end. */
@@ -118,42 +182,68 @@ async function use(
   zk: ZooKeeper,
   { setup, onError }: KeepOptions,
   closing: AbortSignal,
-  onReady: (zk: ZooKeeper) => void,
+  onReady: (ready: ReadySession) => void,
 ): Promise<void> {
   const session = sessionOf(zk);
   const ended = new AbortController();
+  const ready = { zk, ended: ended.signal };
   void zk.closed.then(({ error }) => ended.abort(error));
+  const stopReports = reportOutages(session, onError);
+  // Even if the session survives, only a new `setup` restores the locks and group memberships that it lost.
+  const lockLost = new Promise<never>((_, reject) =>
+    outageListeners.set(zk, ({ message }) => {
+      const error = new SessionExpiredError("", `the session is replaced because ${message}`);
+      reject(error);
+      ended.abort(error);
+    }),
+  );
+  lockLost.catch(() => {});
   const run = async (): Promise<void> => {
     try {
       await setup?.(zk, ended.signal);
-      if (!session.hasEnded) onReady(zk);
+      if (isUsable(ready)) onReady(ready);
     } catch (error) {
-      if (!session.hasEnded && !(error instanceof SessionExpiredError && session.isClosing)) throw error;
+      if (isUsable(ready)) throw error;
       // The end of the session is the cause of most errors now, and is told below.
-      if (![error, asError(error).cause].some((each) => each instanceof SessionExpiredError))
-        tell(onError, error);
+      if (!isCausedBy(error, SessionExpiredError, LockLostError)) tell(onError, error);
     }
     await zk.closed;
   };
   try {
     closing.throwIfAborted();
-    await abortable(Promise.race([run(), zk.closed]), closing);
+    await abortable(Promise.race([run(), zk.closed, lockLost]), closing);
     const { reason, error } = await zk.closed;
     if (reason !== "closed") throw error;
   } catch (error) {
+    ended.abort(isRecoverable(error) ? error : new SessionExpiredError("", "the session was closed"));
+    if (!isRecoverable(error)) throw error;
     // With a connection, the close below takes the ephemeral znodes away before the next setup.
-    if (error instanceof ConnectionLossError) await zk.sync({ signal: closing }).catch(() => {});
+    await zk.sync({ signal: closing }).catch(() => {});
+    if (session.isClosing || closing.aborted) return;
+    if (session.hasEnded) throw (await zk.closed).error;
+    await session.expire(error instanceof SessionExpiredError ? error : new SessionExpiredError());
     throw error;
   } finally {
+    stopReports();
     await zk.close();
   }
 }
 
-/** Waits for half of `ms` at least. Chance decides the rest, so that clients do not all come at once. */
-async function pause(world: ClientWorld, ms: number, closing: AbortSignal): Promise<void> {
-  const cancels: (() => void)[] = [];
-  await new Promise<void>((resolve) => {
-    cancels.push(world.after(ms * (0.5 + world.randomBytes(1)[0] / 512), resolve), onAbort(closing, resolve));
+/** Calls `onError` once per session timeout while the session has no connection. Returns a stop function. */
+function reportOutages(session: ClientSession, onError: KeepOptions["onError"]): () => void {
+  let cancel = (): void => {};
+  const schedule = (outageMs: number): void => {
+    cancel = session.world.after(session.timeoutMs, () => {
+      tell(onError, new ConnectionLossError("", `no connection for ${outageMs} ms: ${session.lastReasons}`));
+      schedule(outageMs + session.timeoutMs);
+    });
+  };
+  const stopListening = session.onState((state) => {
+    cancel();
+    if (state === "connecting") schedule(session.timeoutMs);
   });
-  for (const cancel of cancels) cancel();
+  return () => {
+    cancel();
+    stopListening();
+  };
 }

@@ -4,7 +4,14 @@ import { bytesOf, type Data } from "./createForm.ts";
 import type { CreateOptions } from "./requestOptions.ts";
 import { unless } from "./unless.ts";
 import type { ZooKeeper } from "./zooKeeper.ts";
-import { ConnectionLossError, NoAuthError, NodeExistsError, NoNodeError } from "./zooKeeperErrors.ts";
+import {
+  ConnectionLossError,
+  NoAuthError,
+  NodeExistsError,
+  NoNodeError,
+  SessionMovedError,
+  ThrottledOpError,
+} from "./zooKeeperErrors.ts";
 
 /** How often a write with a caller's data is sent. The data may be why the connections are lost. */
 const triesMax = 16;
@@ -30,13 +37,18 @@ export function triesFor(data: readonly Data[]): number {
   return data.reduce((sum, each) => sum + bytesOf(each).length, 0) > requestBytesUsual ? 1 : triesMax;
 }
 
+/** Returns true if a short request may succeed when it is sent again. */
+export function isRetryable(error: unknown): boolean {
+  return [ConnectionLossError, SessionMovedError, ThrottledOpError].some((each) => error instanceof each);
+}
+
 /** Sends a short request until it has an answer. It must do no harm if the servers do it twice. */
 export async function again<T>(send: () => Promise<T>): Promise<T> {
   for (;;) {
     try {
       return await send();
     } catch (error) {
-      if (!(error instanceof ConnectionLossError)) throw error;
+      if (!isRetryable(error)) throw error;
     }
   }
 }

@@ -1,7 +1,9 @@
+import { toHexString } from "../../protocol/longs.ts";
 import type { AclForm } from "./aclForm.ts";
 import type { Data } from "./createForm.ts";
-import { again, childOf, createFolder, parentOf, remove, triesFor } from "./lostAnswers.ts";
+import { again, childOf, createFolder, isRetryable, parentOf, remove, triesFor } from "./lostAnswers.ts";
 import type { MultiOp } from "./multiForm.ts";
+import { cleanUpAfterReconnect } from "./restoredZnodes.ts";
 import { unless } from "./unless.ts";
 import type { ZooKeeper } from "./zooKeeper.ts";
 import {
@@ -12,8 +14,21 @@ import {
   SessionExpiredError,
 } from "./zooKeeperErrors.ts";
 
-/** The czxids of the znodes that belong to a place. Several places of a session may want one name. */
-const owned = new WeakMap<ZooKeeper, Set<bigint>>();
+/** The named znodes of one session. */
+interface Ownership {
+  /** The czxids of the znodes that are in use. Several callers in a session may want the same name. */
+  readonly czxids: Set<bigint>;
+  /** The result of `patternOf` for each znode that the session has owned. */
+  readonly patterns: Set<string>;
+  czxidMax: bigint;
+}
+
+const owned = new WeakMap<ZooKeeper, Ownership>();
+
+/** Removes the counter from the path of a queue item's lock or a generated name, so that patterns stay few. */
+function patternOf(zk: ZooKeeper, path: string): string {
+  return path.replace(new RegExp(`(/(?:queue|${toHexString(zk.session.id)})-)\\d+$`), "$1");
+}
 
 /**
  * An ephemeral znode with a given name, which others may want, too. After a lost answer its owner tells
@@ -23,7 +38,7 @@ export class NamedPlace {
   readonly path: string;
   readonly #zk: ZooKeeper;
   readonly #acl: AclForm | undefined;
-  readonly #owned: Set<bigint>;
+  readonly #owned: Ownership;
   #czxid: bigint | null = null;
   /** True if a write may have been done that no read has shown. */
   #isUncertain = false;
@@ -32,8 +47,26 @@ export class NamedPlace {
     this.#acl = acl;
     this.#zk = zk;
     this.path = path;
-    this.#owned = owned.get(zk) ?? new Set();
+    this.#owned = owned.get(zk) ?? { czxids: new Set(), patterns: new Set(), czxidMax: 0n };
     owned.set(zk, this.#owned);
+    cleanUpAfterReconnect(zk, NamedPlace.#deleteReleased);
+  }
+
+  static async #deleteReleased(
+    this: void,
+    zk: ZooKeeper,
+    ephemerals: Promise<readonly string[]>,
+  ): Promise<void> {
+    // A newer znode belongs to a create whose reply was lost.
+    const { czxids, patterns, czxidMax = 0n } = owned.get(zk) ?? {};
+    for (const path of await ephemerals) {
+      if (patterns?.has(patternOf(zk, path)) !== true) continue;
+      const stat = await again(() => zk.exists(path));
+      if (stat === null || stat.czxid > czxidMax || czxids?.has(stat.czxid) === true) continue;
+      const restored = new NamedPlace(zk, path, undefined);
+      restored.#own(stat.czxid);
+      await restored.leave();
+    }
   }
 
   /**
@@ -84,7 +117,7 @@ export class NamedPlace {
         await this.#zk.multi([{ delete: this.path }, ...ops]);
         this.#own(null);
       } catch (error) {
-        if (!(error instanceof ConnectionLossError)) throw error;
+        if (!isRetryable(error)) throw error;
         this.#isUncertain = true;
       }
     }
@@ -99,13 +132,18 @@ export class NamedPlace {
   async #isOwn(signal: AbortSignal | undefined): Promise<boolean> {
     const stat = await this.#zk.exists(this.path, { signal });
     this.#own(null);
-    if (stat?.ephemeralOwner === this.#zk.session.id && !this.#owned.has(stat.czxid)) this.#own(stat.czxid);
+    if (stat?.ephemeralOwner === this.#zk.session.id && !this.#owned.czxids.has(stat.czxid))
+      this.#own(stat.czxid);
     return this.#czxid !== null;
   }
 
   #own(czxid: bigint | null): void {
-    if (this.#czxid !== null) this.#owned.delete(this.#czxid);
-    if (czxid !== null) this.#owned.add(czxid);
+    if (this.#czxid !== null) this.#owned.czxids.delete(this.#czxid);
+    if (czxid !== null) {
+      this.#owned.czxids.add(czxid);
+      this.#owned.patterns.add(patternOf(this.#zk, this.path));
+      if (czxid > this.#owned.czxidMax) this.#owned.czxidMax = czxid;
+    }
     this.#czxid = czxid;
     this.#isUncertain = false;
   }

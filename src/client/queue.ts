@@ -4,6 +4,7 @@ import { fullPath } from "./chroot.ts";
 import { bytesOf, type Data } from "./createForm.ts";
 import { holdPlace, type HeldLock } from "./holding.ts";
 import { inTurn } from "./inTurn.ts";
+import { LockLostError } from "./lockLoss.ts";
 import { childOf, createFolder, namesIn } from "./lostAnswers.ts";
 import { NamedPlace } from "./namedPlace.ts";
 import { checkOptions, text, type OptionKinds } from "../core/optionKinds.ts";
@@ -188,7 +189,8 @@ class Taker {
     const done = async (): Promise<void> => {
       isDone = true;
       await held.release();
-      if ((await left) !== true) throw new Error(`the item ${path} is not done: its lock was gone before`);
+      if ((await left) !== true)
+        throw new LockLostError(`the item ${path} is not done: its lock was gone before`);
     };
     const [data = new Uint8Array(0)] = messages;
     return Object.assign(held, { data, messages, done });

@@ -1,7 +1,9 @@
+import { toHexString } from "../../protocol/longs.ts";
 import { untilGone } from "./changedPaths.ts";
 import type { Data } from "./createForm.ts";
 import { again, childOf, createFolder, namesIn, newMark, remove, triesFor } from "./lostAnswers.ts";
 import type { AclOptions } from "./recipeCall.ts";
+import { cleanUpAfterReconnect } from "./restoredZnodes.ts";
 import type { ZooKeeper } from "./zooKeeper.ts";
 import { ConnectionLossError, NoNodeError, SessionExpiredError } from "./zooKeeperErrors.ts";
 
@@ -15,6 +17,17 @@ function numberOf(name: string): number {
 /** Returns the places among the children of a queue, the front first. */
 export function placesIn(children: readonly string[]): string[] {
   return children.filter((name) => numbered.test(name)).sort((a, b) => numberOf(a) - numberOf(b));
+}
+
+/** The marks of each session's lock nodes that are waiting or held. */
+const activeMarks = new WeakMap<ZooKeeper, Set<string>>();
+
+async function deleteReleased(zk: ZooKeeper, ephemerals: Promise<readonly string[]>): Promise<void> {
+  const ownName = new RegExp(`/(_c_${toHexString(zk.session.id)}-\\d+-[^/]+)\\d{10}$`);
+  for (const path of await ephemerals) {
+    const mark = ownName.exec(path)?.[1];
+    if (mark !== undefined && activeMarks.get(zk)?.has(mark) !== true) await remove(zk, path);
+  }
 }
 
 /** How a place differs from that of a lock without data. */
@@ -79,6 +92,7 @@ export class QueuePlace {
   /** Gives the place up. Resolves when it is certain that no znode of it is left. */
   async leave(): Promise<void> {
     const zk = this.#zk;
+    activeMarks.get(zk)?.delete(this.#mark);
     try {
       if (this.#isUncertain) {
         // The servers do the writes of a session in order. After this one, which changes nothing, reads show
@@ -102,6 +116,8 @@ export class QueuePlace {
   }
 
   async #enter(signal: AbortSignal | undefined): Promise<void> {
+    activeMarks.set(this.#zk, (activeMarks.get(this.#zk) ?? new Set<string>()).add(this.#mark));
+    cleanUpAfterReconnect(this.#zk, deleteReleased);
     const path = this.#pathOf(this.#mark);
     const { data = "", above, acl } = this.#form;
     for (let tries = triesFor([data]); ;) {

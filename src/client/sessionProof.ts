@@ -21,6 +21,7 @@ export class SessionProof {
   readonly #session: ProvenSession;
   readonly #holders = new Set<() => void>();
   #provenMs = 0;
+  #isRevoked = false;
   #isAsking = false;
   /** True if the session has changed its server for want of a proof. */
   #hasMoved = false;
@@ -34,6 +35,21 @@ export class SessionProof {
   /** True if no proof is needed before something is held. */
   get isFresh(): boolean {
     return this.#ageMs < this.#session.timeoutMs / 3;
+  }
+
+  /** True if the proof lasts long enough for a caller to receive a lock and listen for its loss. */
+  get isUsable(): boolean {
+    return this.#ageMs < 0.9 * this.#session.timeoutMs;
+  }
+
+  get isRevoked(): boolean {
+    return this.#isRevoked;
+  }
+
+  /** Invalidates the proof for good, because the client is about to end the session. */
+  revoke(): void {
+    this.#isRevoked = true;
+    this.#check();
   }
 
   /** Notes that the majority has taken part in the answer to a request that was sent at `sentMs`. */
@@ -66,7 +82,7 @@ export class SessionProof {
   }
 
   get #ageMs(): number {
-    return this.#world.nowMs() - this.#provenMs;
+    return this.#isRevoked ? Infinity : this.#world.nowMs() - this.#provenMs;
   }
 
   #check(): void {

@@ -6,6 +6,8 @@ import {
   follow,
   keepSession,
   leaderLatch,
+  lock,
+  queue,
   SessionExpiredError,
   type ZooKeeper,
 } from "../../src/client/node/nodeClient.ts";
@@ -88,10 +90,46 @@ describe("the life of sessions of the client library", () => {
     const failing = keepSession(open, { setup: (zk) => sessions.push(zk) && Promise.reject(own) });
     expect(await rejection(failing.closed)).to.equal(own);
     expect(sessions.map((zk) => zk.session.state)).to.deep.equal(["closed"]);
-    const unreachable = keepSession(() => Promise.reject(new ConnectionLossError()));
-    expect(await rejection(unreachable.session())).to.be.instanceOf(ConnectionLossError);
+    const wrongPort = keepSession(() => connect(new URL(server.control).host));
+    expect((await rejection(wrongPort.session())).message).to.include("the server speaks HTTP");
     expect(() => keepSession("a:2181" as never)).to.throw("takes a function such as () => connect(…)");
     expect(() => keepSession(open, { setUp: open } as never)).to.throw("has no option setUp; write setup");
+  });
+
+  it("retries the first connection, and warns if there is no onError", async () => {
+    const { warn } = console;
+    const warnings: unknown[] = [];
+    console.warn = (text) => warnings.push(text);
+    try {
+      let opens = 0;
+      await using kept = keepSession(() =>
+        ++opens <= 2 ? Promise.reject(new ConnectionLossError("", "refused")) : open(),
+      );
+      expect((await kept.session()).session.state).to.equal("connected");
+    } finally {
+      console.warn = warn;
+    }
+    expect(warnings).to.deep.equal(Array(2).fill("zabra/client: refused; retrying"));
+  });
+
+  it("runs a task again after it has lost its session or its lock, but not after its own error", async () => {
+    await using kept = keepSession(open);
+    let attempts = 0;
+    const result = await kept.run(async (zk) => {
+      await using held = await lock(zk, "/lock");
+      if (++attempts === 3) return "done";
+      await Promise.all([
+        once(held.lost, "abort"),
+        attempts === 1 ? server.expire(zk.session.id) : zk.delete(held.path),
+      ]);
+      throw held.lost.reason;
+    });
+    expect(result).to.equal("done");
+    const own = new Error("a bug in the task");
+    expect(await rejection(kept.run(() => Promise.reject(own)))).to.equal(own);
+    const waiting = rejection(kept.run((zk) => queue(zk, "/jobs").take()));
+    await kept.close();
+    expect(await waiting).to.be.instanceOf(SessionExpiredError);
   });
 
   it("elects again after an expiry, and ends with the signal", async () => {

@@ -5,20 +5,21 @@ import * as recipes from "../../src/client/recipes.ts";
 import { barrierStories } from "./seeded/barrierStories.ts";
 import { dataStories } from "./seeded/dataStories.ts";
 import { holderStories } from "./seeded/holderStories.ts";
-import { SeededRun, type Recipes } from "./seeded/seededRun.ts";
+import { outages, SeededRun, type Recipes } from "./seeded/seededRun.ts";
 
 const seeds = Number(process.env["SEEDS"] ?? 1);
 const firstSeed = Number(process.env["FIRST_SEED"] ?? 1);
 const stories = { ...holderStories, ...barrierStories, ...dataStories };
 
-describe("under lost answers, expiries, pauses and silent partitions", () => {
-  for (const [name, story] of Object.entries(stories))
-    it(`this recipe keeps its word and leaves nothing behind: ${name}`, async function () {
+describe("under lost replies, expiries, pauses, partitions, closes, long outages and data loss", () => {
+  for (const [index, [name, story]] of Object.entries(stories).entries())
+    it(`the recipe is safe, recovers in bounded time and leaves no znode behind: ${name}`, async function () {
       this.timeout(20_000 + 2000 * seeds);
       const met = { successes: 0, expiries: 0, lostAnswers: 0 };
       for (let seed = firstSeed; seed < firstSeed + seeds; seed++) {
-        const run = new SeededRun(seed);
-        expect((await run.play(story, recipes)).join("\n"), `seed ${seed}`).to.equal("");
+        const outage = outages[(seed + index) % outages.length];
+        const run = new SeededRun(seed, outage);
+        expect((await run.play(story, recipes)).join("\n"), `seed ${seed}, ${outage}`).to.equal("");
         for (const key of ["successes", "expiries", "lostAnswers"] as const) met[key] += run.met[key];
       }
       expect(met.successes).to.be.above(seeds);
@@ -38,7 +39,7 @@ describe("under lost answers, expiries, pauses and silent partitions", () => {
   ];
   for (const [name, change, finding] of broken)
     it(`the checks find a recipe that is broken: ${name}`, async () => {
-      const found = await new SeededRun(1).play(stories[name], { ...recipes, ...change });
+      const found = await new SeededRun(1, "no outage").play(stories[name], { ...recipes, ...change });
       expect(found.join("\n")).to.match(finding);
     });
 });

@@ -9,7 +9,7 @@ export const barrierStories: Readonly<Record<string, Story>> = {
     const waiting = run.repeat(async (zk, machine) => {
       const before = phase;
       await barrier(zk, "/gate").wait({ signal: run.signal(machine) });
-      run.check(before % 2 === 0 || phase > before, "somebody passes a barrier that is up");
+      run.checkHistory(before % 2 === 0 || phase > before, "somebody passes a barrier that is up");
       run.met.successes++;
     }, others);
     await run.repeat(
@@ -42,6 +42,8 @@ export const barrierStories: Readonly<Record<string, Story>> = {
     let meetings = 0;
     let inside = 0;
     let calmRounds = 0;
+    /** The znode of a member that has dropped out may still count toward the next round. */
+    let hasDroppedOut = false;
     const ending = new AbortController();
     await run.repeat(
       async (zk, machine) => {
@@ -52,16 +54,20 @@ export const barrierStories: Readonly<Record<string, Story>> = {
           round = await doubleBarrier(zk, "/round", { members, signal: ending.signal });
         } catch (error) {
           present--;
+          hasDroppedOut = true;
           if (error === ending.signal.reason) return;
           throw error;
         }
-        const isEarly = meetings === before && run.met.expiries === 0;
-        run.check(!isEarly, "a member enters before all are there");
+        const isEarly = meetings === before && run.met.expiries === 0 && !hasDroppedOut;
+        run.checkHistory(!isEarly, "a member enters before all are there");
         inside++;
         working.add(round);
         await machine.rest(300);
         working.delete(round);
         present--;
+        hasDroppedOut ||= round.lost.aborted;
+        // A member that has lost its place calls again without leaving.
+        if (round.lost.aborted) return void inside--;
         const awaited = [...working];
         await round.leave().finally(() => inside--);
         const isLate = (other: EnteredBarrier): boolean => working.has(other) && !other.lost.aborted;

@@ -27,6 +27,8 @@ export class ClientMachine implements ClientWorld {
   /** No packet passes before then, and the connections stay. */
   silentUntilMs = 0;
   lostAnswers = 0;
+  /** The session that was opened last. */
+  session: ZooKeeper | null = null;
   #refusedUntilMs = 0;
   #cutLinks: (() => void)[] = [];
   readonly #ensemble: VirtualEnsemble;
@@ -37,8 +39,9 @@ export class ClientMachine implements ClientWorld {
     this.#random = random;
   }
 
-  connect(signal?: AbortSignal): Promise<ZooKeeper> {
-    return connectWith(this, "a:1,b:2,c:3", { sessionTimeoutMs, ...(signal && { signal }) });
+  async connect(signal?: AbortSignal): Promise<ZooKeeper> {
+    const zk = await connectWith(this, "a:1,b:2,c:3", { sessionTimeoutMs, ...(signal && { signal }) });
+    return (this.session = zk);
   }
 
   nowMs(): number {

@@ -30,12 +30,16 @@ export const dataStories: Readonly<Record<string, Story>> = {
       open++;
       const sum = await counter(zk, "/count").add(1, { signal: run.signal(machine) });
       open--;
-      run.check(!sums.has(sum) && sum > known, `the sum ${sum} comes twice, or too late`);
+      run.checkHistory(!sums.has(sum) && sum > known, `the sum ${sum} comes twice, or too late`);
       sums.add(sum);
       run.met.successes++;
     });
     const value = await counter(await afterFaults(run), "/count").get();
-    run.check(value >= sums.size && value <= sums.size + open, `${sums.size} (+${open}) adds make ${value}`);
+    run.checkHistory(
+      value >= sums.size && value <= sums.size + open,
+      `${sums.size} (+${open}) adds make ${value}`,
+    );
+    run.check((await counter(await run.connect(), "/count").add()) > value, "the counter does not advance");
     return ["/count"];
   },
 
@@ -54,11 +58,12 @@ export const dataStories: Readonly<Record<string, Story>> = {
     const names = (await zk.children("/")).filter((name) => name.startsWith("w"));
     const written = names.map((name) => name.slice(0, -10));
     run.check(new Set(written).size === written.length, "a write is done twice");
-    for (const name of done) run.check(written.includes(name), `the write ${name} is missing`);
+    for (const name of done) run.checkHistory(written.includes(name), `the write ${name} is missing`);
     return names.map((name) => `/${name}`);
   },
 
   queue: queueStory,
+  "worker and follow": workerStory,
   "cache of a tree": (run, library) => cacheStory(run, library, "cacheTree"),
   "cache of children": (run, library) => cacheStory(run, library, "cacheChildren"),
 };
@@ -76,15 +81,19 @@ async function queueStory(run: SeededRun, { queue }: Recipes): Promise<readonly 
   const ending = new AbortController();
   const work = async (zk: ZooKeeper, machine: ClientMachine): Promise<void> => {
     const signal = run.isOver || run.random.chance(0.5) ? ending.signal : run.signal(machine);
-    await using item = await queueOf(zk).take({ signal });
+    const item = await queueOf(zk).take({ signal });
     const text = textOf(item.data);
-    run.check(!done.has(text) || item.lost.aborted, `the item ${text} comes again after its end`);
+    run.checkHistory(!done.has(text) || item.lost.aborted, `the item ${text} comes again after its end`);
     holders.set(text, holders.get(text) ?? new Holders(run));
     await holders.get(text)?.hold(item, machine);
-    if (run.random.chance(0.2)) return;
+    if (item.lost.aborted) return;
+    if (run.random.chance(0.2)) return item.release();
     tried.add(text);
-    await item.done();
-    run.check(!done.has(text), `the item ${text} is done twice`);
+    await item.done().catch((error: unknown) => {
+      // The servers may have lost the lock while `done` waited for them.
+      if (!run.hasLostData || run.isExpected(error)) throw error;
+    });
+    run.checkHistory(!done.has(text), `the item ${text} is done twice`);
     done.add(text);
   };
   const taking = run.repeat(
@@ -103,8 +112,9 @@ async function queueStory(run: SeededRun, { queue }: Recipes): Promise<readonly 
   }, run.machines.slice(2));
   const zk = await afterFaults(run);
   // No taker may sleep while there is an item.
+  await queueOf(zk).put("first after the faults");
   while ((await zk.children("/jobs")).length > 0) await run.machines[0].rest(500);
-  for (const text of put) run.check(tried.has(text), `the item ${text} is lost`);
+  for (const text of put) run.checkHistory(tried.has(text), `the item ${text} is lost`);
   // One more for each taker that waits with a signal of its own.
   ending.abort();
   let isTaking = true;
@@ -119,6 +129,54 @@ async function queueStory(run: SeededRun, { queue }: Recipes): Promise<readonly 
   await queue(zk, "/jobs").put("last");
   await (await waiting).done();
   return ["/jobs", "/jobs-locks", "/jobs-locks/takers"];
+}
+
+/** The tasks have no retry logic of their own. */
+async function workerStory(run: SeededRun, library: Recipes): Promise<readonly string[]> {
+  const { follow, queue, semaphore } = library;
+  const leases = new Holders(run);
+  const stopping = new AbortController();
+  const { signal } = stopping;
+  const configs = new Map<ClientMachine, string | null>();
+  const work = async (zk: ZooKeeper, machine: ClientMachine): Promise<never> => {
+    for (const jobs = queue(zk, "/jobs"); ;) {
+      await using job = await jobs.take({ signal });
+      await using lease = await semaphore(zk, "/pool", { leases: 2, signal });
+      await leases.hold(lease, machine, 1 / 2);
+      await job.done();
+    }
+  };
+  const readConfig = async (zk: ZooKeeper, machine: ClientMachine): Promise<void> => {
+    for await (const found of follow(zk, "/config", { signal }))
+      configs.set(machine, found && textOf(found.data));
+  };
+  const workers = run.machines.slice(1).map((machine) =>
+    run.keepSession(
+      library,
+      machine,
+      () => {},
+      async (kept) => {
+        const tasks = [work, readConfig].map((task) => kept.run((zk) => task(zk, machine)));
+        await Promise.all(tasks).catch((error: unknown) => signal.aborted || Promise.reject(error));
+        return true;
+      },
+    ),
+  );
+  await run.repeat(
+    async (zk, machine) => {
+      await queue(zk, "/jobs").put("job");
+      await machine.rest(1500);
+    },
+    run.machines.slice(0, 1),
+  );
+  const zk = await afterFaults(run);
+  await zk.create("/config", "last");
+  await queue(zk, "/jobs").put("last");
+  const isCurrent = (): boolean => run.machines.slice(1).every((machine) => configs.get(machine) === "last");
+  while ((await zk.children("/jobs")).length > 0 || !isCurrent()) await run.machines[0].rest(500);
+  stopping.abort();
+  await Promise.all(workers);
+  return ["/config", "/jobs", "/jobs-locks", "/jobs-locks/takers"];
 }
 
 async function cacheStory(
@@ -136,14 +194,19 @@ async function cacheStory(
         onChange: ({ type, ...found }) => {
           const known = told.get(found.path);
           run.check((type === "created") === (known === undefined), `${found.path} is ${type} out of turn`);
-          run.check(found.stat.mzxid >= (known?.stat.mzxid ?? 0n), `${found.path} goes back in time`);
+          run.checkHistory(found.stat.mzxid >= (known?.stat.mzxid ?? 0n), `${found.path} goes back in time`);
           if (type === "deleted") told.delete(found.path);
           else told.set(found.path, found);
           run.met.successes++;
         },
       });
     };
-    return { state, kept: library.keepSession(() => run.connect(machine), { setup }) };
+    let stop = (): void => {};
+    const stopped = new Promise<true>((resolve) => (stop = () => resolve(true)));
+    const following = run.keepSession(library, machine, setup, (kept) =>
+      Promise.race([stopped, kept.closed.then(() => false)]),
+    );
+    return { state, close: () => (stop(), following) };
   });
   const refusals = [NoNodeError, NodeExistsError, NotEmptyError, BadVersionError];
   const change = async (zk: ZooKeeper, count: number): Promise<void> => {
@@ -169,12 +232,12 @@ async function cacheStory(
       .sort()
       .join();
   const truth = lines.sort().join();
-  for (const { state, kept } of followers) {
+  for (const { state, close } of followers) {
     const isRight = (): boolean => shown(state.cache?.znodes.values()) === truth;
     for (let tries = 0; tries < 20 && !isRight(); tries++) await run.machines[0].rest(1000);
     run.check(isRight(), `a cache has ${shown(state.cache?.znodes.values())} and not ${truth}`);
     run.check(shown(state.told.values()) === truth, "the changes do not add up to the cache");
-    await kept.close();
+    await close();
   }
   return [...paths, "/zabra-receipts"];
 }

@@ -16,12 +16,12 @@ export class Holders {
 
   /** Holds it for a while. The shares of those who have not heard of a loss may add up to 1. */
   async hold(held: HeldLock, machine: ClientMachine, share = 1): Promise<void> {
-    if (held.lost.aborted) return;
+    this.#run.check(!held.lost.aborted, `${held.path} is already lost when it is handed out`);
     this.#shares.set(held, share);
     const sure = [...this.#shares].filter(([each]) => !each.lost.aborted);
     const sum = sure.reduce((all, [, each]) => all + each, 0);
     this.#run.check(sum <= 1, `too many hold it: ${sure.map(([{ path }]) => path).join(", ")}`);
-    this.#run.check(held.token > (share === 1 ? this.#token : this.#soleToken), "a token falls");
+    this.#run.checkHistory(held.token > (share === 1 ? this.#token : this.#soleToken), "a token falls");
     if (held.token > this.#token) this.#token = held.token;
     if (share === 1) this.#soleToken = held.token;
     this.#run.met.successes++;
@@ -37,7 +37,8 @@ async function compete(run: SeededRun, take: Take): Promise<void> {
   await run.repeat(async (zk, machine) => {
     const [held, share] = await take(zk, run.signal(machine));
     await holders.hold(held, machine, share);
-    await held.release();
+    // A holder that has lost its lock does not have to release it.
+    if (!held.lost.aborted) await held.release();
   });
   // A container that has never had a child stays.
   const [last] = await take(await run.connect(), new AbortController().signal);
@@ -70,25 +71,27 @@ export const holderStories: Readonly<Record<string, Story>> = {
     return [];
   },
 
-  async "latch and kept session"(run, { joinGroup, keepSession, leaderLatch }) {
+  async "latch and kept session"(run, library) {
+    const { joinGroup, leaderLatch } = library;
     const holders = new Holders(run);
     const serve = async (machine: ClientMachine, id: number): Promise<void> => {
-      const setUp = new Set<ZooKeeper>();
-      await using kept = keepSession(() => run.connect(machine), {
-        setup: async (zk) => {
-          run.check(!setUp.has(zk), "a setup runs twice in one session");
-          setUp.add(zk);
-          await joinGroup(zk, "/group", { id: `${id}` });
-        },
+      const members = new Map<ZooKeeper, HeldLock>();
+      const setup = async (zk: ZooKeeper): Promise<void> => {
+        run.check(!members.has(zk), "a setup runs twice in one session");
+        members.set(zk, await joinGroup(zk, "/group", { id: `${id}` }));
+      };
+      await run.keepSession(library, machine, setup, async (kept) => {
+        // Each one leads once more when the faults are over, so none has stopped standing.
+        for await (const term of leaderLatch(kept, "/latch")) {
+          await holders.hold(term, machine);
+          if (run.isOver && !term.lost.aborted) break;
+          // The latch keeps the term when the body has returned.
+          machine.after(50, () => void term.release());
+        }
+        const member = members.get(await kept.session());
+        run.check(member?.lost.aborted === false, "a session is handed out without its group membership");
+        return true;
       });
-      // Each one leads once more when the faults are over, so none has stopped standing.
-      for await (const term of leaderLatch(kept, "/latch")) {
-        await holders.hold(term, machine);
-        if (run.isOver && !term.lost.aborted) break;
-        // The latch keeps the term when the body has returned.
-        machine.after(50, () => void term.release());
-      }
-      run.check(setUp.has(await kept.session()), "a session is handed out without its setup");
     };
     await Promise.all(run.machines.map(serve));
     return [];

@@ -2,6 +2,7 @@ import "../../../src/core/disposeSymbol.ts";
 import { ConnectionLossError, SessionExpiredError, type ZooKeeper } from "../../../src/client/clientNames.ts";
 import type * as recipes from "../../../src/client/recipes.ts";
 import { SeededRandom } from "../../simulation/random.ts";
+import { SimulatedDisk } from "../../simulation/simulatedDisk.ts";
 import { dumpTree } from "../../support/treeDump.ts";
 import { ClientMachine, sessionTimeoutMs } from "./clientMachine.ts";
 import { VirtualEnsemble } from "./virtualEnsemble.ts";
@@ -11,9 +12,20 @@ export type Recipes = typeof recipes;
 /** What clients do with a recipe, and what must hold. Resolves with the znodes that may stay. */
 export type Story = (run: SeededRun, library: Recipes) => Promise<readonly string[]>;
 
-/** How long faults come, and how long the story may take after that, in virtual ms. */
+/** What the servers have when they return from an outage of two to four session timeouts. */
+export const outages = ["all data", "older data", "no data", "no outage"] as const;
+export type Outage = (typeof outages)[number];
+
+/** How long faults are injected, not counting the outage, in virtual ms. */
 const faultsMs = 6000;
-const endMs = 60_000;
+/**
+ * The liveness bound: once the last fault has ended, a story must finish within this time. That includes one
+ * more turn for each client, and a client holds a lock for up to two session timeouts.
+ */
+const recoveryMs = 20 * sessionTimeoutMs;
+/** How long the servers may take to delete empty containers after that. */
+const cleanupMs = 60_000;
+const faultMsMax = 2.5 * sessionTimeoutMs;
 
 const impatience = new Error("the caller has given up");
 
@@ -25,9 +37,13 @@ export class SeededRun {
   readonly met = { successes: 0, expiries: 0, lostAnswers: 0 };
   /** True when no more faults begin. */
   isOver = false;
+  /** True once the servers have lost committed writes. */
+  hasLostData = false;
   readonly #ensemble: VirtualEnsemble;
+  readonly #outage: Outage;
 
-  constructor(seed: number) {
+  constructor(seed: number, outage: Outage) {
+    this.#outage = outage;
     this.random = new SeededRandom(seed);
     this.#ensemble = new VirtualEnsemble(this.random);
     this.machines = Array.from({ length: 4 }, () => new ClientMachine(this.#ensemble, this.random));
@@ -35,6 +51,32 @@ export class SeededRun {
 
   check(holds: boolean, otherwise: string): void {
     if (!holds) this.#ensemble.violated(otherwise);
+  }
+
+  /** Checks a guarantee that depends on the servers keeping all committed writes. */
+  checkHistory(holds: boolean, otherwise: string): void {
+    this.check(holds || this.hasLostData, otherwise);
+  }
+
+  /** Runs `use` with one `keepSession` after the other, until it returns true. A fault may close each. */
+  async keepSession(
+    { keepSession }: Recipes,
+    machine: ClientMachine,
+    setup: NonNullable<recipes.KeepOptions["setup"]>,
+    use: (kept: recipes.KeptSession) => Promise<boolean>,
+  ): Promise<void> {
+    for (let isDone = false; !isDone;) {
+      // The backoff before the first session runs on the real clock, so the test retries that one itself.
+      let opens = 0;
+      const open = (signal: AbortSignal): Promise<ZooKeeper> =>
+        opens++ === 0 ? this.connect(machine) : machine.connect(signal);
+      const onError = (error: unknown): unknown =>
+        error instanceof SessionExpiredError && this.met.expiries++;
+      await using kept = keepSession(open, { setup, onError });
+      isDone = await use(kept).catch((error: unknown) =>
+        this.isExpected(error) ? false : Promise.reject(error),
+      );
+    }
   }
 
   /** Resolves with a session that stays open until the znodes that are left have been counted. */
@@ -60,7 +102,9 @@ export class SeededRun {
 
   /** Tells whether an error is one that the faults or `signal` explain. */
   isExpected(error: unknown): boolean {
-    return error === impatience || error instanceof SessionExpiredError;
+    const wasClosedOffline =
+      error instanceof ConnectionLossError && /closed without a server/.test(error.message);
+    return error === impatience || wasClosedOffline || error instanceof SessionExpiredError;
   }
 
   /** Lets some machines take a step again and again, in one session after the other, until it is over. */
@@ -79,7 +123,7 @@ export class SeededRun {
             if (!this.isExpected(error)) throw error;
           });
           await machine.rest(300);
-          if (zk.session.state !== "expired") continue;
+          if (zk.session.state !== "expired" && zk.session.state !== "closed") continue;
           zk = await (renewed ??= this.connect(machine));
           renewed = null;
         }
@@ -100,24 +144,55 @@ export class SeededRun {
     );
     const lossRate = [0.03, 0.1, 0.25][this.random.below(3)];
     for (const machine of this.machines) machine.lossRate = lossRate;
-    for (const untilMs = time.nowMs + faultsMs; time.nowMs < untilMs; this.#fault())
-      await time.runUntil(time.nowMs + this.random.below(1600));
+    // Some backups are only a few writes old.
+    const beforeOutageMs = 1000 + this.random.below(faultsMs - 1000);
+    const backupAgeMs = this.random.next() ** 2 * beforeOutageMs;
+    await this.#injectFaults(beforeOutageMs - backupAgeMs);
+    const backup = this.#ensemble.backUp();
+    await this.#injectFaults(backupAgeMs);
+    await this.#runOutage(backup);
+    await this.#injectFaults(faultsMs - beforeOutageMs);
     for (const machine of this.machines) machine.lossRate = 0;
     this.isOver = true;
-    await this.#until(() => mayStay !== null, "the story does not end");
-    const left = (): string[] => this.#left().filter((each) => mayStay?.includes(each) !== true);
-    await this.#until(() => left().length === 0, "something is left", left);
+    await this.#until(() => mayStay !== null, faultMsMax + recoveryMs, "the story does not end");
+    // A restored receipt blocks nobody, and goes with its session.
+    const isRestoredReceipt = (path: string): boolean => this.hasLostData && /-receipts?$/.test(path);
+    const left = (): string[] =>
+      this.#left().filter((each) => mayStay?.includes(each) !== true && !isRestoredReceipt(each));
+    await this.#until(() => left().length === 0, cleanupMs, "something is left", left);
     for (const { lostAnswers } of this.machines) this.met.lostAnswers += lostAnswers;
     return violations;
   }
 
+  async #injectFaults(ms: number): Promise<void> {
+    const { time } = this.#ensemble;
+    for (const untilMs = time.nowMs + ms; time.nowMs < untilMs;) {
+      await time.runUntil(Math.min(untilMs, time.nowMs + this.random.below(1400)));
+      if (time.nowMs < untilMs) this.#fault();
+    }
+  }
+
+  async #runOutage(backup: readonly SimulatedDisk[]): Promise<void> {
+    if (this.#outage === "no outage") return;
+    const ms = (2 + 2 * this.random.next()) * sessionTimeoutMs;
+    const disks = {
+      "all data": undefined,
+      "older data": backup,
+      "no data": backup.map(() => new SimulatedDisk()),
+    }[this.#outage];
+    this.hasLostData = disks !== undefined;
+    this.#ensemble.killAll(ms, disks);
+    await this.#ensemble.time.runUntil(this.#ensemble.time.nowMs + ms);
+  }
+
   async #until(
     holds: () => boolean,
+    limitMs: number,
     otherwise: string,
     details = (): string[] => this.#left(),
   ): Promise<void> {
     const { time, violations } = this.#ensemble;
-    for (const untilMs = time.nowMs + endMs; violations.length === 0 && !holds();) {
+    for (const untilMs = time.nowMs + limitMs; violations.length === 0 && !holds();) {
       if (time.nowMs > untilMs) this.check(false, `${otherwise}: ${details().join(", ")}`);
       await time.runUntil(time.nowMs + 250);
     }
@@ -134,13 +209,14 @@ export class SeededRun {
 
   #fault(): void {
     const machine = this.machines[this.random.below(this.machines.length)];
-    const ms = this.random.below(2.5 * sessionTimeoutMs);
+    const ms = this.random.below(faultMsMax);
     const untilMs = machine.nowMs() + ms;
-    const kind = this.random.below(8);
+    const kind = this.random.below(9);
     if (kind < 2) machine.pausedUntilMs = untilMs;
     else if (kind < 4) machine.silentUntilMs = untilMs;
     else if (kind < 6) this.#ensemble.isolateOne(ms);
     else if (kind === 6) machine.cutOff(ms / 4);
-    else this.#ensemble.killOne(ms / 4);
+    else if (kind === 7) this.#ensemble.killOne(ms / 4);
+    else void machine.session?.close();
   }
 }

@@ -6,7 +6,7 @@ import { ignoringObserver, type ProcessHost } from "../../simulation/ensemble/pr
 import { SimulatedNetwork } from "../../simulation/ensemble/simulatedNetwork.ts";
 import { SimulatedProcess } from "../../simulation/ensemble/simulatedProcess.ts";
 import { StoredConfigs } from "../../simulation/ensemble/storedConfigs.ts";
-import { VirtualTime } from "../../simulation/ensemble/virtualTime.ts";
+import { VirtualTime, type Scheduled } from "../../simulation/ensemble/virtualTime.ts";
 import type { SeededRandom } from "../../simulation/random.ts";
 import { SimulatedDisk } from "../../simulation/simulatedDisk.ts";
 
@@ -32,6 +32,8 @@ export class VirtualEnsemble implements ProcessHost {
   readonly clientEnds = new WeakMap<ClientConnection, ClientEnd>();
   readonly #random: SeededRandom;
   readonly #processes = new Map<bigint, SimulatedProcess>();
+  /** The disks of the servers that are down, and the timers that restart them. */
+  readonly #down = new Map<bigint, { readonly disk: SimulatedDisk; readonly restart: Scheduled }>();
   readonly #config = QuorumConfig.fromEntries(
     sids.map((sid) => [`server.${sid}`, `10.0.0.${sid}:2888:3888`]),
   );
@@ -53,14 +55,33 @@ export class VirtualEnsemble implements ProcessHost {
   /** Kills any server, and starts it again later. */
   killOne(ms: number): void {
     const sid = sids[this.#random.below(sids.length)];
+    if (this.#processes.has(sid)) this.#kill(sid, ms);
+  }
+
+  /** Returns a copy of each server's disk. */
+  backUp(): SimulatedDisk[] {
+    return sids.map(
+      (sid) =>
+        (this.#processes.get(sid) ?? this.#down.get(sid))?.disk.crash(this.#random, true) ??
+        new SimulatedDisk(),
+    );
+  }
+
+  /** Kills all servers and restarts them after `ms`, with `disks` if given. */
+  killAll(ms: number, disks?: readonly SimulatedDisk[]): void {
+    sids.forEach((sid, i) => this.#kill(sid, ms, disks?.[i]));
+  }
+
+  #kill(sid: bigint, ms: number, replacement?: SimulatedDisk): void {
     const process = this.#processes.get(sid);
-    if (process === undefined) return;
     this.#processes.delete(sid);
-    const connections = [...(process.core?.connections ?? [])];
-    process.kill(true);
+    const connections = [...(process?.core?.connections ?? [])];
+    process?.kill(true);
     for (const connection of connections) this.clientClosed(connection);
-    const disk = process.disk.crash(this.#random);
-    this.time.after(ms, () => this.#start(sid, disk));
+    const down = this.#down.get(sid);
+    down?.restart.cancel();
+    const disk = replacement ?? process?.disk.crash(this.#random) ?? down?.disk ?? new SimulatedDisk();
+    this.#down.set(sid, { disk, restart: this.time.after(ms, () => this.#start(sid, disk)) });
   }
 
   /** Cuts any server off from the others in silence. It goes on answering its clients until it notices. */

@@ -1,0 +1,26 @@
+import { again } from "./lostAnswers.ts";
+import { sessionOf, type ZooKeeper } from "./zooKeeper.ts";
+
+/** Deletes those of a session's ephemeral znodes that a recipe has already released. */
+type Cleanup = (zk: ZooKeeper, ephemerals: Promise<readonly string[]>) => Promise<void>;
+
+const cleanupsBySession = new WeakMap<ZooKeeper, Set<Cleanup>>();
+
+/**
+ * Runs `cleanup` after each reconnect. Servers that were restored from a backup bring back lock nodes that the
+ * session has deleted since. If their zxid has passed the client's by then, the session survives and would
+ * keep those locks forever.
+ */
+export function cleanUpAfterReconnect(zk: ZooKeeper, cleanup: Cleanup): void {
+  const known = cleanupsBySession.get(zk);
+  if (known !== undefined) return void known.add(cleanup);
+  const cleanups = new Set([cleanup]);
+  cleanupsBySession.set(zk, cleanups);
+  sessionOf(zk).onState((state) => {
+    if (state !== "connected") return;
+    // The requests that waited for the connection are sent first.
+    const ephemerals = Promise.resolve().then(() => again(() => zk.ephemerals()));
+    // After a failure, the next reconnect tries again.
+    for (const each of cleanups) each(zk, ephemerals).catch(() => {});
+  });
+}
