@@ -14,12 +14,16 @@ const POLL_MS = 100;
 /** A standalone server of its own folder and port, started as `<launcher> <zoo.cfg>`. */
 export class LaunchedServer {
   readonly port: number;
-  readonly #child: ChildProcess;
+  readonly #launcher: string;
+  readonly #spawn: () => ChildProcess;
+  #child: ChildProcess;
   readonly #folder: string;
 
-  constructor(port: number, child: ChildProcess, folder: string) {
+  constructor(port: number, launcher: string, spawnServer: () => ChildProcess, folder: string) {
     this.port = port;
-    this.#child = child;
+    this.#launcher = launcher;
+    this.#spawn = spawnServer;
+    this.#child = spawnServer();
     this.#folder = folder;
   }
 
@@ -51,19 +55,33 @@ export class LaunchedServer {
         .join(""),
     );
     // The server runs in its own folder, so a launcher named from here must be found from there.
-    const child = spawn(resolve(launcher), [config], {
-      cwd: folder,
-      stdio: ["ignore", "ignore", "inherit"],
-      env: words.length === 0 ? process.env : { ...process.env, ZK_PROPS: words.join(" ") },
-    });
-    const server = new LaunchedServer(port, child, folder);
+    const spawnServer = (): ChildProcess =>
+      spawn(resolve(launcher), [config], {
+        cwd: folder,
+        stdio: ["ignore", "ignore", "inherit"],
+        env: words.length === 0 ? process.env : { ...process.env, ZK_PROPS: words.join(" ") },
+      });
+    const server = new LaunchedServer(port, launcher, spawnServer, folder);
     try {
-      await server.#serving(launcher);
+      await server.#serving();
     } catch (error) {
       await server.stop();
       throw error;
     }
     return server;
+  }
+
+  /** Kills the server, awaits `whileDown`, and starts the server again with its data. */
+  async restart(whileDown: () => Promise<void>): Promise<void> {
+    const exit = once(this.#child, "exit");
+    this.#child.kill("SIGKILL");
+    await exit;
+    try {
+      await whileDown();
+    } finally {
+      this.#child = this.#spawn();
+      await this.#serving();
+    }
   }
 
   /** Ends the server and removes its folder. */
@@ -82,7 +100,8 @@ export class LaunchedServer {
     return this.#child.exitCode !== null || this.#child.signalCode !== null;
   }
 
-  async #serving(launcher: string): Promise<void> {
+  async #serving(): Promise<void> {
+    const launcher = this.#launcher;
     let failure: Error | null = null;
     this.#child.once("error", (error) => (failure = error));
     const endMs = Date.now() + START_TIMEOUT_MS;

@@ -1,0 +1,214 @@
+// Every recipe against one version of Apache ZooKeeper, including a restart that outlasts the session timeout:
+// APACHE_VERSION=3.8.4 npx tsx compat/client-library/recipes.ts [--launch compat/launch/apache]
+// Versions before 3.6 are unsupported. For those, it checks that the client reports an error.
+import assert from "node:assert/strict";
+import { mkdtempSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
+import { parseArgs } from "node:util";
+import * as client from "../../src/client/node/nodeClient.ts";
+import { check, end } from "../ensemble/checks.ts";
+import { LaunchedServer } from "../fourletter/launchedServer.ts";
+import { askWord } from "../fourletter/rawClient.ts";
+import { FaultyProxy } from "./faultyProxy.ts";
+
+const { values } = parseArgs({ options: { launch: { type: "string", default: "compat/launch/apache" } } });
+const minorVersion = Number(process.env["APACHE_VERSION"]?.split(".")[1] ?? 9);
+const checkTimeoutMs = 90_000;
+/** The session timeout of the clients that go through the restart. */
+const shortTimeoutMs = 4000;
+
+const settings = { tickTime: 500, maxSessionTimeout: 60_000 };
+const server = await LaunchedServer.start(values.launch, "srvr,wchs", [], settings);
+const address = `127.0.0.1:${server.port}`;
+const decode = (data: Uint8Array | undefined): string => new TextDecoder().decode(data);
+const connectAs = (user: string, sessionTimeoutMs = 30_000): Promise<client.ZooKeeper> =>
+  client.connect(address, { sessionTimeoutMs, auth: [{ scheme: "digest", auth: `${user}:secret` }] });
+
+async function waitFor(what: string, isTrue: () => boolean | Promise<boolean>): Promise<void> {
+  for (const deadlineMs = performance.now() + 30_000; !(await isTrue()); await sleep(20))
+    if (performance.now() > deadlineMs) throw new Error(`timed out waiting for ${what}`);
+}
+
+/** Runs a check with two sessions of one identity. */
+function checkWithClients(name: string, run: (a: client.ZooKeeper, b: client.ZooKeeper) => Promise<void>) {
+  return check(name, async () => {
+    await using a = await connectAs("owner");
+    await using b = await connectAs("owner");
+    const timeout = sleep(checkTimeoutMs).then(() => assert.fail("timed out"));
+    await Promise.race([run(a, b), timeout]);
+  });
+}
+
+/** Returns the next event that is not `missed`, as "type path". */
+async function nextEvent(watch: client.Watch): Promise<string> {
+  const { value } = await watch.next();
+  return value?.type === "missed" ? nextEvent(watch) : `${value?.type} ${value?.path}`;
+}
+
+async function checkUnsupported(): Promise<void> {
+  const calls: Record<string, (zk: client.ZooKeeper) => Promise<unknown>> = {
+    watch: (zk) => zk.watch("/a").next(),
+    cacheTree: (zk) => client.cacheTree(zk, "/a"),
+    async follow(zk) {
+      for await (const _ of client.follow(zk, "/a"));
+    },
+    take: (zk) => client.queue(zk, "/jobs").take(),
+    ephemerals: (zk) => zk.ephemerals(),
+    countBelow: (zk) => zk.countBelow("/"),
+    multiRead: (zk) => zk.multiRead([{ get: "/" }]),
+  };
+  for (const [name, call] of Object.entries(calls))
+    await checkWithClients(`${name} rejects`, (zk) =>
+      assert.rejects(call(zk), /^(Unimplemented|Marshalling)Error/),
+    );
+}
+
+async function checkRequests(): Promise<void> {
+  await checkWithClients("requests work, or differ as documented", async (zk) => {
+    const watch = zk.watch("/", { recursive: true });
+    const [created] = await zk.multi([{ create: "/requests", data: "x" }]);
+    assert.equal(created.path, "/requests");
+    if (minorVersion !== 7) assert.equal(created.stat !== undefined, minorVersion >= 8);
+    const { czxid } = (await zk.get("/requests")).stat;
+    const zxid = minorVersion >= 9 ? czxid : -1n;
+    assert.deepEqual((await watch.next()).value, { type: "created", path: "/requests", zxid });
+    await zk.create("/requests/own", "", { mode: "ephemeral" });
+    assert.deepEqual(await zk.ephemerals("/requests"), ["/requests/own"]);
+    assert.equal(await zk.countBelow("/requests"), 1);
+    assert.deepEqual(await zk.multiRead([{ children: "/requests" }]), [{ children: ["own"] }]);
+    if (minorVersion >= 7) assert.ok((await zk.whoAmI()).some(({ id }) => id === "owner"));
+    else await assert.rejects(zk.whoAmI(), client.UnimplementedError);
+  });
+  for (const first of ["plain", "recursive"])
+    for (const removed of ["plain", "recursive"])
+      await checkWithClients(`two watches on a path: ${first} first, ${removed} removed`, async (zk) => {
+        const path = await zk.create(`/${first}-${removed}`);
+        const early = zk.watch(path, { recursive: first === "recursive" });
+        const late = zk.watch(path, { recursive: first !== "recursive" });
+        const [plain, recursive] = first === "plain" ? [early, late] : [late, early];
+        await zk.create(`${path}/a`);
+        assert.equal(await nextEvent(plain), `children ${path}`);
+        assert.equal(await nextEvent(recursive), `created ${path}/a`);
+        const [gone, kept] = removed === "plain" ? [plain, recursive] : [recursive, plain];
+        await gone.return();
+        await zk.delete(`${path}/a`);
+        await zk.set(path, "x");
+        assert.equal(await nextEvent(kept), kept === plain ? `children ${path}` : `deleted ${path}/a`);
+        assert.equal(await nextEvent(kept), `changed ${path}`);
+        await kept.return();
+        await waitFor("the server to drop the watches", async () =>
+          (await askWord(server.port, "wchs")).includes("Total watches:0"),
+        );
+      });
+}
+
+async function checkRecipes(): Promise<void> {
+  const acl = "creator";
+  const locks: Record<string, (zk: client.ZooKeeper, path: string) => Promise<client.HeldLock>> = {
+    lock: (zk, path) => client.lock(zk, path, { acl }),
+    elect: (zk, path) => client.elect(zk, path, { acl }),
+    writeLock: (zk, path) => client.writeLock(zk, path, { acl }),
+    semaphore: (zk, path) => client.semaphore(zk, path, { acl, leases: 1 }),
+    joinGroup: (zk, path) => client.joinGroup(zk, path, { acl, id: "member" }),
+  };
+  for (const [name, acquire] of Object.entries(locks))
+    await checkWithClients(`${name} excludes others, next to a cache of its path`, async (a, b) => {
+      const path = `/${name}/path`;
+      const first = await acquire(a, path);
+      const cache = await client.cacheTree(b, path);
+      const waiting = acquire(b, path);
+      await using stranger = await connectAs("stranger");
+      await assert.rejects(stranger.delete(first.path), client.NoAuthError);
+      await assert.rejects(acquire(stranger, path), client.NoAuthError);
+      assert.equal(await Promise.race([waiting, sleep(200, "waiting")]), "waiting");
+      await first.release();
+      const second = await waiting;
+      assert.ok(second.token > first.token);
+      await waitFor("the cache", () => cache.znodes.get(second.path)?.stat.czxid === second.token);
+      await a.delete(second.path);
+      await waitFor("lost", () => second.lost.aborted && !cache.znodes.has(second.path));
+    });
+  await checkWithClients("readers share a lock, and barriers release waiters", async (a, b) => {
+    await Promise.all([a, b].map((zk) => client.readLock(zk, "/read/lock", { acl })));
+    const barrier = client.barrier(a, "/barrier/path", { acl });
+    await barrier.raise();
+    const waiting = client.barrier(b, "/barrier/path").wait();
+    assert.equal(await Promise.race([waiting, sleep(200, "waiting")]), "waiting");
+    await Promise.all([barrier.lift(), waiting]);
+    const rounds = await Promise.all([a, b].map((zk) => client.doubleBarrier(zk, "/round", { members: 2 })));
+    await Promise.all(rounds.map((round) => round.leave()));
+  });
+  await checkWithClients("a counter and a queue lose nothing", async (a, b) => {
+    const counters = [a, b].map((zk) => client.counter(zk, "/counter", { acl }));
+    await Promise.all(counters.flatMap((counter) => Array.from({ length: 10 }, () => counter.add())));
+    assert.equal(await counters[0].get(), 20n);
+    await client.cacheChildren(b, "/queue");
+    const taking = client.queue(b, "/queue", { acl }).take();
+    await waitFor("a consumer", async () => ((await a.exists("/queue-locks/takers"))?.numChildren ?? 0) > 0);
+    await client.queue(a, "/queue", { acl }).put("job");
+    assert.equal(decode((await taking).data), "job");
+    await (await taking).done();
+    assert.deepEqual(await b.children("/queue"), []);
+  });
+}
+
+async function checkLongRestart(): Promise<void> {
+  // The competitor's session must survive, so it only reconnects once the server is serving again.
+  const proxy = await FaultyProxy.open(server.port);
+  await using other = await client.connect(proxy.connectString, { sessionTimeoutMs: 60_000 });
+  await other.create("/config/color", "red", { parents: true });
+  await client.queue(other, "/jobs").put("job");
+  let cache: client.ZnodeCache | undefined;
+  await using kept = client.keepSession(() => connectAs("owner", shortTimeoutMs), {
+    onError: () => {},
+    async setup(zk) {
+      cache = await client.cacheTree(zk, "/config");
+      // Both kinds of watch on one path must survive the reconnect.
+      zk.watch("/config");
+    },
+  });
+  const terms: client.HeldLock[] = [];
+  const leading = (async () => {
+    for await (const term of client.leaderLatch(kept, "/latch")) terms.push(term);
+  })();
+  const acquireAll = (zk: client.ZooKeeper): Promise<client.HeldLock[]> =>
+    Promise.all([
+      client.lock(zk, "/restart/lock"),
+      client.writeLock(zk, "/restart/write"),
+      client.semaphore(zk, "/restart/leases", { leases: 1 }),
+      client.joinGroup(zk, "/restart/group", { id: "member" }),
+      client.queue(zk, "/jobs").take(),
+    ]);
+  const held = await acquireAll(await kept.session());
+  await waitFor("a leader", () => terms.length > 0);
+  const acquiring = acquireAll(other);
+  await server.restart(async () => {
+    proxy.shut(Infinity);
+    await sleep(2 * shortTimeoutMs);
+    for (const each of [...held, ...terms]) assert.ok(each.lost.aborted, `${each.path} is still held`);
+  });
+  proxy.shut(0);
+  // The server restores the old session with its ephemeral znodes, so the client has to give them up.
+  for (const [i, each] of (await acquiring).entries()) assert.ok(each.token > held[i].token);
+  await waitFor("a new leader", () => terms.some(({ lost }) => !lost.aborted));
+  for (const color of ["green", "blue"]) {
+    await other.set("/config/color", color);
+    await waitFor(`${color} in the cache`, () => decode(cache?.znodes.get("/config/color")?.data) === color);
+  }
+  await kept.close();
+  await leading;
+}
+
+if (minorVersion < 6) await checkUnsupported();
+else {
+  await checkRequests();
+  await checkRecipes();
+  await checkWithClients(
+    "recipes recover from a restart that outlasts the session timeout",
+    checkLongRestart,
+  );
+}
+await server.stop();
+end(mkdtempSync(join(tmpdir(), "zabra-client-")));
