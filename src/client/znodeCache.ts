@@ -1,6 +1,6 @@
 import type { Stat } from "../../protocol/records/client.ts";
 import { ChangedPaths } from "./changedPaths.ts";
-import type { Found } from "./follow.ts";
+import { revisionOf, type Found } from "./follow.ts";
 import { childOf, parentOf } from "./lostAnswers.ts";
 import { signal as signalKind, type OptionKinds } from "../core/optionKinds.ts";
 import { callback, checkRecipe } from "./recipeCall.ts";
@@ -123,7 +123,9 @@ class Copy {
         const lists = await Promise.all(
           batch.map((path) => this.#list(path, signal).catch(this.#missing(path))),
         );
-        const stale = batch.filter((path, i) => lists[i]?.stat.mzxid !== this.znodes.get(path)?.stat.mzxid);
+        const stale = batch.filter(
+          (path, i) => revisionOf(lists[i]?.stat) !== revisionOf(this.znodes.get(path)?.stat),
+        );
         await this.read(stale, signal);
         batch.forEach((path, i) => {
           unseen.delete(path);
@@ -155,7 +157,7 @@ class Copy {
 
   #note(path: string, found: Found | null): void {
     const known = this.znodes.get(path);
-    if (known?.stat.mzxid === found?.stat.mzxid) return;
+    if (revisionOf(known?.stat) === revisionOf(found?.stat)) return;
     const isSame = known?.stat.czxid === found?.stat.czxid;
     if (known !== undefined && !isSame) {
       this.znodes.delete(path);

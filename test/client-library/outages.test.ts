@@ -1,0 +1,181 @@
+import "../../src/core/disposeSymbol.ts";
+import { expect } from "chai";
+import { SessionExpiredError, type HeldLock, type ZooKeeper } from "../../src/client/clientNames.ts";
+import { connectWith } from "../../src/client/connectWith.ts";
+import * as recipes from "../../src/client/recipes.ts";
+import { SeededRandom } from "../simulation/random.ts";
+import { SimulatedDisk } from "../simulation/simulatedDisk.ts";
+import { rejection } from "./rejection.ts";
+import { ClientMachine, sessionTimeoutMs } from "./seeded/clientMachine.ts";
+import { VirtualEnsemble } from "./seeded/virtualEnsemble.ts";
+
+const { doubleBarrier, follow, joinGroup, keepSession, lock, queue, semaphore } = recipes;
+const outageMs = 3 * sessionTimeoutMs;
+
+describe("the client library in a long outage", () => {
+  let random: SeededRandom;
+  let ensemble: VirtualEnsemble;
+  let machine: ClientMachine;
+
+  const connectOther = (): Promise<ZooKeeper> => new ClientMachine(ensemble, random).connect();
+  const sleep = (ms: number): Promise<void> => ensemble.time.sleep(ms);
+  const emptyDisks = (): SimulatedDisk[] => ensemble.backUp().map(() => new SimulatedDisk());
+
+  /** Defines a test that must finish within 20 session timeouts of virtual time. */
+  function scenario(title: string, body: () => Promise<void>): void {
+    it(title, async () => {
+      random = new SeededRandom(1);
+      ensemble = new VirtualEnsemble(random);
+      machine = new ClientMachine(ensemble, random);
+      const { time } = ensemble;
+      await time.runUntil(time.nowMs + 600);
+      let isSettled = false;
+      const result = body().finally(() => (isSettled = true));
+      result.catch(() => {});
+      for (let step = 0; step < 200; step++) {
+        await time.runUntil(time.nowMs + sessionTimeoutMs / 10);
+        if (isSettled) return result;
+      }
+      throw new Error("the scenario does not finish");
+    });
+  }
+
+  /** Takes one of each kind of lock. */
+  async function takeAll(zk: ZooKeeper): Promise<HeldLock[]> {
+    return [
+      await lock(zk, "/lock"),
+      await semaphore(zk, "/pool", { leases: 1 }),
+      await joinGroup(zk, "/group", { id: "a" }),
+      await queue(zk, "/jobs").take(),
+    ];
+  }
+
+  scenario("releases lost locks if their session survives", async () => {
+    const zk = await machine.connect();
+    await queue(zk, "/jobs").put("job");
+    const held = await takeAll(zk);
+    ensemble.killAll(outageMs);
+    await sleep(outageMs);
+    expect(held.filter(({ lost }) => !lost.aborted)).to.deep.equal([]);
+    await takeAll(await connectOther());
+    expect(zk.session.state).to.equal("connected");
+  });
+
+  scenario("fires lost before a close reaches the server", async () => {
+    const zk = await machine.connect();
+    const { lost } = await lock(zk, "/lock");
+    const closed = zk.close();
+    expect(lost.aborted).to.equal(true);
+    await closed;
+  });
+
+  scenario("does not hand out a lock that was lost during its last read", async () => {
+    const zk = await machine.connect();
+    const exists = zk.exists.bind(zk);
+    zk.exists = (path, options) => {
+      zk.exists = exists;
+      ensemble.killAll(outageMs);
+      return exists(path, options);
+    };
+    expect((await lock(zk, "/lock")).lost.aborted).to.equal(false);
+  });
+
+  for (const [data, disksOf] of [
+    ["older data", () => ensemble.backUp()],
+    ["no data", emptyDisks],
+  ] as const)
+    scenario(`expires a session if the servers return with ${data}`, async () => {
+      const zk = await machine.connect();
+      await zk.create("/mine", "", { mode: "ephemeral" });
+      const disks = disksOf();
+      // Two more elections put the client's zxid ahead of the epoch that the restored servers begin.
+      for (let i = 0; i < 2; i++) {
+        ensemble.killAll(0);
+        await sleep(1);
+        await zk.set("/mine", "");
+      }
+      ensemble.killAll(outageMs, disks);
+      expect(await rejection(zk.sync())).to.be.instanceOf(SessionExpiredError);
+      expect((await zk.closed).reason).to.equal("expired");
+      expect(await (await connectOther()).exists("/mine")).to.equal(null);
+    });
+
+  scenario("does not wait for the session timeout if its only server has lost its data", async () => {
+    const zk = await connectWith(machine, "a:1", { sessionTimeoutMs: 40 * sessionTimeoutMs });
+    ensemble.killAll(0);
+    await sleep(1);
+    await zk.create("/a");
+    const restartedMs = machine.nowMs();
+    ensemble.killAll(0, emptyDisks());
+    expect((await zk.closed).reason).to.equal("expired");
+    expect(machine.nowMs() - restartedMs).to.be.below(zk.session.timeoutMs);
+  });
+
+  scenario("keeps its session if one member returns with older data", async () => {
+    const [oldDisk] = ensemble.backUp();
+    const clients = [await connectWith(machine, "a:1", { sessionTimeoutMs }), await machine.connect()];
+    for (const zk of clients) await zk.create("/e-", "", { mode: "ephemeral-sequential" });
+    await sleep(100);
+    ensemble.killAll(outageMs, [oldDisk, ...ensemble.backUp().slice(1)]);
+    await sleep(1);
+    for (const zk of clients) expect(await zk.ephemerals()).to.have.length(1);
+  });
+
+  scenario("deletes released lock nodes that a restore has brought back, and no others", async () => {
+    const zk = await machine.connect();
+    await queue(zk, "/jobs").put("job");
+    const held = await takeAll(zk);
+    const own = await zk.create("/group/b", "", { mode: "ephemeral" });
+    await sleep(100);
+    const backup = ensemble.backUp();
+    for (const each of held) await each.release();
+    // The restored servers begin a new epoch, so their zxid is ahead of the client's.
+    ensemble.killAll(outageMs, backup);
+    await sleep(outageMs);
+    await takeAll(await connectOther());
+    expect(await zk.ephemerals()).to.deep.equal([own]);
+  });
+
+  scenario("keepSession reports the outage, and then restores memberships and tasks", async () => {
+    const errors: unknown[] = [];
+    await using kept = keepSession((signal) => machine.connect(signal), {
+      setup: (zk) => joinGroup(zk, "/group", { id: "a" }),
+      onError: (error) => errors.push(error),
+    });
+    const created = kept.run(async (zk) => {
+      for await (const found of follow(zk, "/config")) if (found !== null) return true;
+      return false;
+    });
+    const first = await kept.session();
+    await sleep(100);
+    ensemble.killAll(outageMs);
+    await sleep(outageMs);
+    expect(String(errors[1])).to.include("no connection for 3000 ms: the connection has broken");
+    const second = await kept.session();
+    expect(first.session.state).to.equal("expired");
+    expect(await second.ephemerals()).to.deep.equal(["/group/a"]);
+    await second.create("/config");
+    expect(await created).to.equal(true);
+  });
+
+  scenario("a member can rejoin a double barrier after another one has begun to leave", async () => {
+    // Sessions of one server have rising IDs, so the member that rejoins has the lowest name.
+    const clients: ZooKeeper[] = [];
+    while (clients.length < 4) clients.push(await connectWith(machine, "a:1", { sessionTimeoutMs }));
+    const [returner, slow, early, victim] = clients;
+    const enter = (zk: ZooKeeper): Promise<recipes.EnteredBarrier> =>
+      doubleBarrier(zk, "/round", { members: 3 });
+    const finish = async (round: recipes.EnteredBarrier, zk: ZooKeeper): Promise<void> => {
+      await round.leave();
+      await (await enter(zk)).leave();
+    };
+    const rounds = await Promise.all([early, slow, victim].map(enter));
+    const finished = [finish(rounds[0], early)];
+    await sleep(100);
+    await victim.close();
+    const rejoined = await enter(returner);
+    finished.push(finish(rounds[1], slow));
+    await sleep(500);
+    await Promise.all([...finished, finish(rejoined, returner)]);
+  });
+});

@@ -1,0 +1,66 @@
+import { spawn } from "node:child_process";
+import { once } from "node:events";
+import { readFileSync } from "node:fs";
+import { createInterface } from "node:readline";
+import { fileURLToPath } from "node:url";
+import { expect } from "chai";
+import { connect, writeOnce } from "../../src/client/node/nodeClient.ts";
+import { startTestServer } from "../../src/testing/startTestServer.ts";
+import { patience } from "../support/patience.ts";
+
+const root = fileURLToPath(new URL("../..", import.meta.url));
+const page = readFileSync(`${root}docs/client/worker-service.md`, "utf8");
+const [, code = ""] = /^```js\n(.*?)^```/ms.exec(page) ?? [];
+
+describe("the worker service in the manual", () => {
+  it("leads, finishes jobs and follows its configuration after an expiry and a long outage", async () => {
+    const timeoutMs = Math.round(1000 * patience());
+    await using server = await startTestServer({
+      config: { minSessionTimeout: timeoutMs, maxSessionTimeout: timeoutMs },
+    });
+    const configure = async (name: string, data: string): Promise<void> => {
+      await using zk = await connect(server.connectString);
+      const path = `/config/${name}`;
+      if ((await zk.exists(path)) === null) await zk.create(path, data, { parents: true });
+      else await writeOnce(zk, [{ set: path, data }]);
+    };
+    await configure("intervalMs", "20");
+    const env = { ...process.env, ZOOKEEPER: server.connectString };
+    const worker = spawn(process.execPath, ["--input-type=module", "-e", code], { cwd: root, env });
+    const exited = once(worker, "exit");
+    try {
+      const [stdout, stderr] = [worker.stdout, worker.stderr].map((input) =>
+        createInterface({ input })[Symbol.asyncIterator](),
+      );
+      const readUntil = async (lines: AsyncIterator<string>, pattern: RegExp): Promise<void> => {
+        for (let line = await lines.next(); line.done !== true; line = await lines.next())
+          if (pattern.test(line.value)) return;
+        throw new Error(`the service has exited without printing ${pattern}`);
+      };
+      const expectWorking = async (format: string): Promise<void> => {
+        await readUntil(stdout, /^leading/);
+        await configure("format", format);
+        await readUntil(stdout, new RegExp(`^finished report \\d+ as ${format}$`));
+        expect(Object.keys(await server.tree("/workers"))).to.have.length(1);
+      };
+      await expectWorking("csv");
+
+      for (const { id } of await server.sessions()) await server.expire(id);
+      await readUntil(stderr, /^retrying: the session/);
+      await expectWorking("json");
+
+      await server.server(1).stop();
+      await readUntil(stderr, new RegExp(`^retrying: no connection for ${2 * timeoutMs} ms`));
+      await server.server(1).start();
+      await expectWorking("xml");
+
+      worker.kill("SIGTERM");
+      const [exitCode] = await exited;
+      // Windows has no signal that a process can handle.
+      if (process.platform !== "win32") expect(exitCode).to.equal(0);
+    } finally {
+      worker.kill("SIGKILL");
+      await exited;
+    }
+  });
+});
