@@ -11,7 +11,7 @@ export class Backoff {
   #startedMs = Infinity;
   #delayMs = delayMsMin;
 
-  /** Marks the start of an attempt in a session. An attempt that outlasts the longest delay resets the delay. */
+  /** Marks the start of an attempt in a session. One that outlasts the longest delay resets the delay. */
   start(world: ClientWorld): void {
     this.#world = world;
     this.#startedMs = world.nowMs();

@@ -221,7 +221,7 @@ export class ClientSession {
     await this.ended;
   }
 
-  /** Closes the session, but reports an expiry, so that iterations over its watches fail instead of ending. */
+  /** Closes the session, but reports an expiry, so that its watches fail instead of ending. */
   expire(error: SessionExpiredError): Promise<void> {
     this.#expiry = error;
     return this.close();

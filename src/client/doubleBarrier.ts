@@ -99,7 +99,7 @@ async function readState(
   }
 }
 
-/** Joins the round that is in progress, or starts one if enough members wait. Resolves with false otherwise. */
+/** Joins the current round, or starts one if enough members wait. Resolves with false otherwise. */
 async function tryEnter(
   zk: ZooKeeper,
   folder: string,

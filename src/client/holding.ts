@@ -60,7 +60,7 @@ export async function holdPlace(
   }
 }
 
-/** Resolves with the czxid of a znode that this session owns, or with null, once the session is known to live. */
+/** Proves that the session is alive. Resolves with the znode's czxid if the session owns it, or null. */
 async function confirmOwnership(
   zk: ZooKeeper,
   path: string,

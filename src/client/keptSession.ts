@@ -14,7 +14,7 @@ import { ConnectionLossError, SessionExpiredError } from "./zooKeeperErrors.ts";
 export interface KeepOptions {
   /**
    * Runs in each session, for example to join groups and open caches. `ended` fires when that session ends or
-   * is about to be replaced. After a `ConnectionLossError` or a lost lock, `setup` runs again in a new session.
+   * is about to be replaced. After a `ConnectionLossError` or a lost lock, `setup` runs in a new session.
    */
   readonly setup?: Task<unknown>;
   /**

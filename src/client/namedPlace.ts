@@ -25,7 +25,7 @@ interface Ownership {
 
 const owned = new WeakMap<ZooKeeper, Ownership>();
 
-/** Removes the counter from the path of a queue item's lock or a generated name, so that patterns stay few. */
+/** Removes the counter from a queue item's lock or a generated name, to bound the number of patterns. */
 function patternOf(zk: ZooKeeper, path: string): string {
   return path.replace(new RegExp(`(/(?:queue|${toHexString(zk.session.id)})-)\\d+$`), "$1");
 }

@@ -7,9 +7,9 @@ type Cleanup = (zk: ZooKeeper, ephemerals: Promise<readonly string[]>) => Promis
 const cleanupsBySession = new WeakMap<ZooKeeper, Set<Cleanup>>();
 
 /**
- * Runs `cleanup` after each reconnect. Servers that were restored from a backup bring back lock nodes that the
- * session has deleted since. If their zxid has passed the client's by then, the session survives and would
- * keep those locks forever.
+ * Runs `cleanup` after each reconnect. Servers that were restored from a backup bring back lock nodes that
+ * the session has deleted since. If their zxid has passed the client's by then, the session survives and
+ * would keep those locks forever.
  */
 export function cleanUpAfterReconnect(zk: ZooKeeper, cleanup: Cleanup): void {
   const known = cleanupsBySession.get(zk);
