@@ -116,6 +116,7 @@ export function keepSession(open: Open, options: KeepOptions = {}): KeptSession 
 }
 
 function warnOfConnectionLoss(error: unknown): void {
+  // oxlint-disable-next-line no-console
   if (error instanceof ConnectionLossError) console.warn(`zabra/client: ${error.message}; retrying`);
 }
 

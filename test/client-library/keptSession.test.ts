@@ -66,7 +66,10 @@ describe("the life of sessions of the client library", () => {
 
   it("runs the setup in a new session if one of its writes has lost its answer", async () => {
     const fault = await server.fault({ do: "lose-reply", on: { op: "create" } });
-    await using kept = keepSession(open, { setup: (zk) => zk.create("/me", "", { mode: "ephemeral" }) });
+    await using kept = keepSession(open, {
+      setup: (zk) => zk.create("/me", "", { mode: "ephemeral" }),
+      onError: () => {},
+    });
     const zk = await kept.session();
     expect((await zk.exists("/me"))?.ephemeralOwner).to.equal(zk.session.id);
     expect(fault.hits).to.have.length(1);
@@ -99,7 +102,7 @@ describe("the life of sessions of the client library", () => {
   it("retries the first connection, and warns if there is no onError", async () => {
     const { warn } = console;
     const warnings: unknown[] = [];
-    console.warn = (text) => warnings.push(text);
+    console.warn = (text) => warnings.push(text); // oxlint-disable-line no-console
     try {
       let opens = 0;
       await using kept = keepSession(() =>
@@ -107,7 +110,7 @@ describe("the life of sessions of the client library", () => {
       );
       expect((await kept.session()).session.state).to.equal("connected");
     } finally {
-      console.warn = warn;
+      console.warn = warn; // oxlint-disable-line no-console
     }
     expect(warnings).to.deep.equal(Array(2).fill("zabra/client: refused; retrying"));
   });
