@@ -63,6 +63,16 @@ async function checkUnsupported(): Promise<void> {
     await checkWithClients(`${name} rejects`, (zk) =>
       assert.rejects(call(zk), /^(Unimplemented|Marshalling)Error/),
     );
+  await checkWithClients("a recipe does not cause endless reconnects", async (zk) => {
+    let reconnects = 0;
+    zk.on("connected", () => reconnects++);
+    await client.lock(zk, "/reconnects").catch(() => {});
+    await waitFor("a stable connection", async () => {
+      const before = reconnects;
+      await sleep(2000);
+      return reconnects === before && zk.session.state === "connected";
+    });
+  });
 }
 
 async function checkRequests(): Promise<void> {

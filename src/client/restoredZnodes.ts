@@ -1,5 +1,6 @@
 import { again } from "./lostAnswers.ts";
 import { sessionOf, type ZooKeeper } from "./zooKeeper.ts";
+import { UnimplementedError } from "./zooKeeperErrors.ts";
 
 /** Deletes those of a session's ephemeral znodes that a recipe has already released. */
 type Cleanup = (zk: ZooKeeper, ephemerals: Promise<readonly string[]>) => Promise<void>;
@@ -16,10 +17,12 @@ export function cleanUpAfterReconnect(zk: ZooKeeper, cleanup: Cleanup): void {
   if (known !== undefined) return void known.add(cleanup);
   const cleanups = new Set([cleanup]);
   cleanupsBySession.set(zk, cleanups);
-  sessionOf(zk).onState((state) => {
+  const stop = sessionOf(zk).onState((state) => {
     if (state !== "connected") return;
     // The requests that waited for the connection are sent first.
     const ephemerals = Promise.resolve().then(() => again(() => zk.ephemerals()));
+    // ZooKeeper before 3.6 closes the connection at this request, which would cause endless reconnects.
+    ephemerals.catch((error: unknown) => error instanceof UnimplementedError && stop());
     // After a failure, the next reconnect tries again.
     for (const each of cleanups) each(zk, ephemerals).catch(() => {});
   });

@@ -96,6 +96,19 @@ describe("a lock of the client library", () => {
     await held.release();
   });
 
+  it("does not repeat its cleanup request at each reconnect if the server lacks it", async () => {
+    await using own = await startTestServer();
+    await using zk = await connect(own.connectString);
+    await lock(zk, "/job");
+    const fault = await own.fault({ do: "error", code: "Unimplemented", on: { op: "ephemerals" }, times: 0 });
+    for (let i = 0; i < 2; i++) {
+      await own.disconnect(zk.session.id);
+      await zk.exists("/");
+      await zk.exists("/");
+    }
+    expect(fault.hits).to.have.length(1);
+  });
+
   it("is lost when the session has expired, and goes to the next one", async () => {
     const held = await lock(first, "/locks/job");
     const next = lock(second, "/locks/job");
