@@ -60,7 +60,7 @@ async function slowDisks(page: Page, ports: readonly number[]): Promise<void> {
   try {
     for (const i of ports.keys()) await push(page, `Slow disk of member ${i + 1}`);
     await until(writeMs, (ms) => ms >= slowDiskMs * 0.9);
-    for (const i of ports.keys()) await push(page, `Quicken disk of member ${i + 1}`);
+    for (const i of ports.keys()) await push(page, `Restore disk of member ${i + 1}`);
     await until(writeMs, (ms) => ms < slowDiskMs / 2);
   } finally {
     await zk.close();
@@ -75,14 +75,14 @@ async function cutLeaderOff(page: Page, ports: readonly number[]): Promise<void>
   );
   const leader = roles.indexOf("leader") + 1;
   const lines = ["1–2", "1–3", "2–3"].filter((line) => line.includes(String(leader)));
-  for (const line of lines) await push(page, `Cut ${line}`);
+  for (const line of lines) await push(page, `Disconnect ${line}`);
   await untilRole(ports[leader - 1], /looking/);
   await until(
     () => Promise.all(ports.map(roleAt)),
     (all) => all.includes("leader"),
   );
   equal(await roleAt(ports[leader - 1]), "looking");
-  for (const line of lines) await push(page, `Mend ${line}`);
+  for (const line of lines) await push(page, `Reconnect ${line}`);
   await untilRole(ports[leader - 1], /follower/);
 }
 
@@ -121,7 +121,6 @@ export const breakScenarios: readonly Scenario[] = [
       try {
         const [{ url }] = ensemble.members;
         const ports = ensemble.members.map(({ port }) => port);
-        await until(() => fetch(url).catch(() => null), Boolean);
         await page.goto(`${url}#/ensemble`);
         await cutLeaderOff(page, ports);
         await slowDisks(page, ports);
@@ -147,9 +146,9 @@ export const breakScenarios: readonly Scenario[] = [
         await cutLeaderOff(page, ports);
         await slowDisks(page, ports);
         await breakOwnMember(page, ports[0]);
-        for (const name of ["Slow disk of member 2", "Pause member 3", "Cut 1–2"])
+        for (const name of ["Slow disk of member 2", "Pause member 3", "Disconnect 1–2"])
           await press(page, buttonOf(page, name));
-        await buttonOf(page, "Mend 1–2").waitFor();
+        await buttonOf(page, "Reconnect 1–2").waitFor();
         await fitsEveryReader(page, "a broken stage");
       }),
   },
@@ -170,7 +169,7 @@ export const breakScenarios: readonly Scenario[] = [
     async run(stage) {
       await visit(stage, "ensemble");
       await stage.page.getByRole("table", { name: "Ensemble" }).waitFor();
-      equal(await stage.page.getByRole("group", { name: "Break it" }).count(), 0);
+      equal(await stage.page.getByRole("region", { name: "Fault injection" }).count(), 0);
       deepEqual(await (await fetch(`${stage.server.url}place.json`)).json(), { isReadOnly: false });
     },
   },

@@ -26,7 +26,7 @@ async function czxidAt(ensemble: StartedEnsemble, member: ShownMember, path: str
 
 /** Goes through the story on the stage, and returns its sentences. */
 async function sentencesOf(page: Page): Promise<readonly string[]> {
-  const story = page.getByRole("region", { name: "What happens" });
+  const story = page.getByRole("region", { name: "Replay" });
   const steps = story.getByRole("list", { name: "Steps" }).getByRole("button");
   // `count` does not wait for the steps to be rendered.
   await steps.first().waitFor();
@@ -59,10 +59,10 @@ export const ensembleScenarios: readonly Scenario[] = [
         const sentences = await sentencesOf(page);
         const leader = ensemble.leader.id;
         equal(sentences[0], `A client asks member ${near.id} to create /written.`);
-        ok(sentences[1].endsWith(`passes the request on to member ${leader}.`), sentences[1]);
+        ok(sentences[1].endsWith(`forwards the request to member ${leader}.`), sentences[1]);
         ok(sentences.some((sentence) => sentence.includes(zxid)));
         ok(
-          sentences.some((sentence) => sentence.endsWith("two of three, a majority.")),
+          sentences.some((sentence) => sentence.endsWith("2 of 3, a quorum.")),
           sentences.join("\n"),
         );
         await page.getByText(formatHex(zk.session.id), { exact: true }).waitFor();
@@ -85,28 +85,31 @@ export const ensembleScenarios: readonly Scenario[] = [
         ensemble.stop(former);
         await ensemble.until(["follower", "gone", "leader"]);
         await rowOf(ensemble.leader, "leader").waitFor();
-        await page.getByText(`Member ${former.id}, the leader, is silent.`).waitFor();
+        await page.getByText(`loses contact with the leader, member ${former.id},`).waitFor();
         const sentences = (await sentencesOf(page)).join("\n");
-        ok(
-          sentences.includes(`vote for member ${ensemble.leader.id}. Two of three are a majority`),
-          sentences,
-        );
+        ok(sentences.includes(`vote for member ${ensemble.leader.id}. 2 of 3 is a quorum`), sentences);
         ok(sentences.includes(`Member ${ensemble.leader.id} leads epoch 2.`), sentences);
+        await page.getByRole("link", { name: "Charts" }).click();
+        // The election at startup, and this one.
+        await page.getByText("Leader elections").getByRole("link").nth(1).waitFor();
+        await page.getByRole("figure").first().locator(".chart-election").nth(1).waitFor();
       }),
   },
   {
-    title:
-      "an outage is told in numbers, also to a page that is opened in it, and an old election is not live",
+    title: "the status bar reports an outage without moving the page, also on a page opened during it",
     run: ({ page }) =>
       withEnsemble(async (ensemble) => {
         const [near, other] = ensemble.followers;
         await page.goto(`${near.url}#/ensemble`);
         await page.getByText(`Member ${ensemble.leader.id} leads epoch 1.`).waitFor();
-        equal(await page.getByRole("button", { name: "Live" }).getAttribute("aria-pressed"), "true");
+        equal(await page.getByRole("button", { name: "Autoplay" }).getAttribute("aria-pressed"), "true");
+        const table = page.getByRole("table", { name: "Ensemble" });
+        const healthyTop = (await table.boundingBox())?.y;
         ensemble.stop(ensemble.leader);
         ensemble.stop(other);
-        const outage = "1 of 3 members answers: a majority needs 2, so nobody can write.";
+        const outage = "reaches 1 of 3 members; a quorum needs 2, so it cannot accept writes.";
         await page.getByText(outage).waitFor();
+        equal((await table.boundingBox())?.y, healthyTop);
         await page.goto("about:blank");
         await page.goto(`${near.url}#/configuration`);
         await page.getByText(outage).waitFor();

@@ -91,9 +91,12 @@ async function showApache(page: Page, folder: string, address: string): Promise<
   }
   match(await refusalOf(address, jaas), /^zabra console: .*--tls.*\n$/);
   match(await refusalOf(address, ...own, jaas), /^zabra console: .*name its authority with --ca\n$/);
-  match(await refusalOf(address, ...tls), /^zabra console: .*want a login.*\n$/);
+  match(await refusalOf(address, ...tls), /^zabra console: .*require authentication.*\n$/);
   const wrong = "-Dzookeeper.sasl.clientconfig=Wrong";
-  match(await refusalOf(address, ...tls, jaas, wrong), /^zabra console: .*do not take that of sasl:bob\n$/);
+  match(
+    await refusalOf(address, ...tls, jaas, wrong),
+    /^zabra console: .*rejected the credentials of sasl:bob\n$/,
+  );
   await withConsole(page, [address, ...tls, jaas], async (url) => {
     await page.goto(url);
     await rowOf(page, "zookeeper").waitFor();
@@ -102,10 +105,10 @@ async function showApache(page: Page, folder: string, address: string): Promise<
     await untilData(page, "through TLS and SASL");
     await press(page, page.getByRole("link", { name: "Ensemble" }));
     await page.getByRole("row", { name: /standalone.* 3\.\d+\.\d+$/ }).waitFor();
-    await push(page, "Ask");
+    await push(page, "Run");
     await page.getByText("zk_znode_count").waitFor();
-    await press(page, page.getByRole("combobox", { name: "Word" }), "ArrowDown");
-    await push(page, "Ask");
+    await press(page, page.getByRole("combobox", { name: "Command" }), "ArrowDown");
+    await push(page, "Run");
     await page.getByText("conf is not executed").waitFor();
   });
 }
@@ -122,11 +125,11 @@ export const gatewayScenarios: readonly Scenario[] = [
         await page.goto(`${url}#/tree/twice`);
         await untilData(page, "first");
         await push(page, "Log in");
-        await typeInto(page, page.getByLabel("Name", { exact: true }), "bob");
+        await typeInto(page, page.getByLabel("Username", { exact: true }), "bob");
         await page.keyboard.press("Enter");
         await page.getByRole("button", { name: "log out" }).waitFor();
         await press(page, page.getByRole("link", { name: names[1] }));
-        await page.getByText(`Changes go to ${names[1]}`).waitFor();
+        await page.getByText(`Writes go to ${names[1]}`).waitFor();
         await page.getByRole("button", { name: "Log in" }).waitFor();
         await rowOf(page, "twice").click();
         await untilData(page, "second");
@@ -136,7 +139,7 @@ export const gatewayScenarios: readonly Scenario[] = [
         equal((await zk.get("/twice")).stat.version, 0);
         await fitsEveryReader(page, "two ensembles");
         await page.goto(`${url}#/charts`);
-        await page.getByText("are left out").waitFor();
+        await page.getByText("are only available in").waitFor();
       });
     },
   },
@@ -145,14 +148,14 @@ export const gatewayScenarios: readonly Scenario[] = [
       "zabra console moves to another server, and tells an outage in numbers, also when it starts in one",
     async run({ page }) {
       const ensemble = await startTestServer({ servers: 3 });
-      const outage = /No leader since .* 1 of 3 servers answers\./;
+      const outage = /No reachable leader since .* 1 of 3 servers reachable\./;
       try {
         await withConsole(page, [ensemble.connectString], async (url) => {
           await page.goto(url);
           await rowOf(page, "zookeeper").waitFor();
           const [{ server: first }] = await ensemble.sessions();
           await ensemble.server(first).stop();
-          await page.getByText("2 of 3 servers answer.").waitFor();
+          await page.getByText("2 of 3 servers reachable.").waitFor();
           await until(
             () =>
               ensemble.load({ "/after": "" }).then(
@@ -163,7 +166,7 @@ export const gatewayScenarios: readonly Scenario[] = [
           );
           await rowOf(page, "after").waitFor();
           await ensemble.server((first % 3) + 1).stop();
-          await page.getByText(outage).getByText("A majority needs 2 of 3").waitFor();
+          await page.getByText(outage).getByText("A quorum needs 2 of 3").waitFor();
         });
         await withConsole(page, [ensemble.connectString], async (url) => {
           await page.goto(`${url}#/ensemble`);

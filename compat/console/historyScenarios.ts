@@ -58,7 +58,7 @@ async function seeAllMembers(page: Page, ensemble: StartedEnsemble, before: Befo
   await linkOf(page, before.session).waitFor();
   await page.goto(`${near.url}#/charts/all/5m/${before.moment}`);
   await until(
-    () => legendOf(page, "Writes a second", `member ${far.id}`),
+    () => legendOf(page, "Writes per second", `member ${far.id}`),
     (text) => Number(text) > 0,
   );
   await openFresh(page, `${near.url}#/ensemble/${before.zxid}`);
@@ -75,23 +75,23 @@ async function followElection(page: Page, ensemble: StartedEnsemble): Promise<vo
   await logOf(page).getByText("/app").first().waitFor();
   process.kill(leader.process, "SIGSTOP");
   try {
-    await logOf(page).getByText(`Member ${leader.id} cannot be asked: it has been silent since`).waitFor();
+    await page.getByText(`No data from member ${leader.id}: no response since`).waitFor();
   } finally {
     process.kill(leader.process, "SIGKILL");
   }
-  await page.getByText("2 of 3 members answer the leader.").waitFor();
+  await page.getByText("2 of 3 members are in the ensemble.").waitFor();
   const role = logOf(page)
     .locator("div > div")
     .filter({ hasText: new RegExp(`^[^m]*member ${near.id} is \\w+, epoch 2$`) });
   await press(page, linkOf(role.last(), "election"));
   const { hash } = new URL(page.url());
   await openFresh(page, `${far.url}${hash}`);
-  await page.getByText(`Member ${leader.id}, the leader, is silent.`).waitFor();
-  ok((await linkOf(page, "Link").getAttribute("href"))?.startsWith(`#/ensemble/election/${near.id}/`));
+  await page.getByText(`loses contact with the leader, member ${leader.id},`).waitFor();
+  ok((await linkOf(page, "Permalink").getAttribute("href"))?.startsWith(`#/ensemble/election/${near.id}/`));
   process.kill(near.process, "SIGKILL");
   await openFresh(page, `${far.url}${hash}`);
   await page
-    .getByText(`Member ${near.id} does not tell this election. This is how member ${far.id} saw it.`)
+    .getByText(`Member ${near.id} has not reported this election. Showing the view of member ${far.id}.`)
     .waitFor();
 }
 
@@ -108,33 +108,36 @@ export const historyScenarios: readonly Scenario[] = [
       await visit(stage, "transactions");
       const log = logOf(page);
       await log.getByText("/earlier/n248").waitFor();
-      await log.getByText("below /earlier").first().waitFor();
+      await log.getByText("under /earlier").first().waitFor();
       await fitsEveryReader(page, "transactions");
       await press(page, linkOf(page, "Earlier"));
       await log.getByText("/earlier/n100").waitFor();
       equal(await log.getByText("/earlier/n248").count(), 0);
       await press(page, linkOf(page, "Later"));
       await log.getByText("/earlier/n200").waitFor();
-      await typeInto(page, page.getByRole("textbox", { name: "Moment" }), "2001-02-03 04:05");
+      await typeInto(page, page.getByRole("textbox", { name: "Time" }), "2001-02-03 04:05");
       await page.keyboard.press("Enter");
-      await log.getByText("The log of this member has no earlier transaction.").waitFor();
-      await press(page, linkOf(page, "Charts then"));
-      await page.getByText("The server: no figures of this moment are known.").waitFor();
-      await page.getByText(/^The server started at .* A start loses/).waitFor();
-      await typeInto(page, page.getByRole("textbox", { name: "Moment" }), " ");
+      await log.getByText("No earlier transactions in this member's log.").waitFor();
+      await press(page, linkOf(page, "Charts at this time"));
+      await page
+        .getByRole("table", { name: "Metrics" })
+        .getByRole("row", { name: /^0( –)+$/ })
+        .waitFor();
+      await page.getByText("reset on restart: the server started at").waitFor();
+      await typeInto(page, page.getByRole("textbox", { name: "Time" }), " ");
       await page.keyboard.press("Enter");
-      await press(page, page.getByRole("combobox", { name: "Time" }), "ArrowDown");
+      await press(page, page.getByRole("combobox", { name: "Range" }), "ArrowDown");
       await page.waitForURL(/#\/charts\/all\/1h$/);
       await fitsEveryReader(page, "charts");
       await press(page, linkOf(page, "Configuration"));
       await page.getByRole("rowheader", { name: "tickTime", exact: true }).waitFor();
       await typeInto(page, page.getByRole("searchbox", { name: "Filter" }), "port");
-      await tabTo(page, page.getByRole("group", { name: "Settings" }));
+      await tabTo(page, page.getByRole("group", { name: "Configuration" }));
       await fitsEveryReader(page, "the configuration");
       await visit(stage, `ensemble/${formatHex(stat.czxid)}`);
-      await page.getByText(/is create \/earlier\/n100, at .* It cannot be played/).waitFor();
+      await page.getByText(/is create \/earlier\/n100, at .* It cannot be replayed/).waitFor();
       await visit(stage, "ensemble/0x7fff0000");
-      await page.getByText("Transaction 0x7fff0000 cannot be shown: no member that answers has").waitFor();
+      await page.getByText("Transaction 0x7fff0000 cannot be shown: no reachable member has").waitFor();
     },
   },
   {
@@ -154,15 +157,15 @@ export const historyScenarios: readonly Scenario[] = [
         await seeAllMembers(page, ensemble, { session: formatHex(zk.session.id), zxid, moment });
         await followElection(page, ensemble);
         await openFresh(page, `${far.url}#/charts/all/5m/${moment}`);
-        await page.getByText("1 of 3 members answers: a majority needs 2").waitFor();
-        await page.getByText(`Member ${near.id} cannot be asked`).waitFor();
+        await page.getByText("1 of 3 members; a quorum needs 2").waitFor();
+        await page.getByText(`No data from member ${near.id}`).waitFor();
         await until(
-          () => legendOf(page, "Writes a second", `member ${far.id}`),
+          () => legendOf(page, "Writes per second", `member ${far.id}`),
           (text) => Number(text) > 0,
         );
-        equal(await legendOf(page, "Writes a second", `member ${near.id}`), "–");
+        equal(await legendOf(page, "Writes per second", `member ${near.id}`), "–");
         await fitsEveryReader(page, "charts in an outage");
-        await press(page, linkOf(page, "Transactions until then"));
+        await press(page, linkOf(page, "Transactions at this time"));
         await logOf(page).getByText("/app", { exact: true }).waitFor();
       } finally {
         void zk.close();
@@ -179,10 +182,21 @@ export const historyScenarios: readonly Scenario[] = [
         await page.goto(`${near.url}#/ensemble`);
         for (const { id } of [far, ensemble.leader]) {
           const line = [id, near.id].toSorted((a, b) => a - b).join("–");
-          await page.getByRole("button", { name: `Cut ${line}` }).press("Enter");
+          await page.getByRole("button", { name: `Disconnect ${line}` }).press("Enter");
         }
-        await page.getByText(`It does not reach member ${ensemble.leader.id}, which leads.`).waitFor();
-        equal(await page.getByText("nobody can write").and(page.getByRole("status")).count(), 0);
+        await page.getByText(`cannot reach the leader, member ${ensemble.leader.id},`).waitFor();
+        const roles = page.getByRole("table", { name: "Ensemble" }).locator(".badge");
+        await until(
+          () => roles.allInnerTexts(),
+          (all) => all.toSorted().join() === "follower,leader,looking",
+        );
+        const zk = await ensemble.connect(far);
+        try {
+          await linkOf(page, "Sessions").click();
+          await linkOf(page, formatHex(zk.session.id)).waitFor();
+        } finally {
+          await zk.close();
+        }
       } finally {
         await ensemble.remove();
       }
@@ -197,11 +211,11 @@ export const historyScenarios: readonly Scenario[] = [
       await logOf(page).getByText("/busy").waitFor();
       await staysQuick(page, "2,000 writes a second", async () => {
         const writing = keepWriting(zk, "/busy", 2000, 3000);
-        await logOf(page).getByText("more transactions, only counted").nth(1).waitFor();
+        await logOf(page).getByText("transactions not sampled").nth(1).waitFor();
         await linkOf(page, "Ensemble").click();
         await page.getByRole("list", { name: "Steps" }).getByRole("button").first().waitFor();
         await linkOf(page, "Charts").click();
-        await page.getByRole("heading", { name: "Requests a second" }).waitFor();
+        await page.getByRole("heading", { name: "Requests per second" }).waitFor();
         process.stdout.write(`${await writing} writes a second were reached\n`);
       });
     },

@@ -11,9 +11,9 @@ import { StartedEnsemble, type ShownMember } from "./startedEnsemble.ts";
 
 const folder = fileURLToPath(new URL("../../docs/pictures", import.meta.url));
 const bytesMax = 150_000;
-const size = { width: 1200, height: 720 };
-/** Without the table below the stage. */
-const stageHeight = 668;
+const size = { width: 1280, height: 900 };
+/** The tree needs less height than the other views. */
+const treeHeight = 560;
 
 /** What a small shop keeps in ZooKeeper. */
 async function fill(zk: ZooKeeper): Promise<void> {
@@ -27,7 +27,7 @@ async function fill(zk: ZooKeeper): Promise<void> {
   for (const name of ["orders", "search", "mail"])
     await zk.create(`/shop/services/${name}`, "10.0.0.4:9000", { mode: "ephemeral", parents: true });
   for (let i = 0; i < 3; i++)
-    await zk.create("/shop/locks/stock/place-", "", { mode: "ephemeral-sequential", parents: true });
+    await zk.create("/shop/locks/stock/lock-", "", { mode: "ephemeral-sequential", parents: true });
 }
 
 async function take(page: Page, name: string, height = size.height): Promise<void> {
@@ -41,6 +41,7 @@ async function take(page: Page, name: string, height = size.height): Promise<voi
 /** Shows the step of a story whose sentence contains a text, after its messages have arrived. */
 async function showStep(page: Page, text: string): Promise<void> {
   const steps = page.getByRole("list", { name: "Steps" }).getByRole("button");
+  await steps.first().waitFor();
   for (let i = 0; i < (await steps.count()); i++) {
     await steps.nth(i).click();
     if ((await page.getByText(text).count()) > 0) return;
@@ -62,7 +63,7 @@ async function showOutage(page: Page, ensemble: StartedEnsemble, last: ShownMemb
   for (const member of ensemble.followers) if (member.id !== last.id) ensemble.stop(member);
   await sleep(20_000);
   await page.goto(`${last.url}#/charts`);
-  await page.getByText("a majority needs 2").waitFor();
+  await page.getByText("a quorum needs 2").waitFor();
   await page.locator("canvas").first().waitFor();
   await sleep(1500);
 }
@@ -83,17 +84,17 @@ async function main(): Promise<void> {
     await fill(zk);
     await page.goto(`${near.url}#/tree/shop/config`);
     await page.getByRole("textbox", { name: "Data" }).waitFor();
-    await take(page, "tree");
+    await take(page, "tree", treeHeight);
     const { mzxid } = await zk.set("/shop/config", "{}");
     await page.goto(`${near.url}#/ensemble/0x${mzxid.toString(16)}`);
-    await page.getByText("to change /shop/config").waitFor();
-    await showStep(page, "tells all members to commit");
-    await take(page, "write", stageHeight);
+    await page.getByText("to update /shop/config").waitFor();
+    await showStep(page, "so the leader commits it");
+    await take(page, "write");
     ensemble.stop(ensemble.leader);
-    await page.getByRole("button", { name: "Watch the election" }).click();
-    await page.getByText("is silent").waitFor();
-    await showStep(page, "the higher number wins");
-    await take(page, "election", stageHeight);
+    await page.getByRole("button", { name: "Replay new election" }).click();
+    await page.getByText("loses contact with the leader").waitFor();
+    await showStep(page, "the higher server ID wins");
+    await take(page, "election");
     await zk.close();
     await showOutage(page, ensemble, near);
     await take(page, "outage");

@@ -37,10 +37,10 @@ export const sessionScenarios: readonly Scenario[] = [
       await table.getByRole("link", { name: id }).click();
       const timeline = page.getByRole("list", { name: "Timeline" });
       // The server has seen the session begin if another page was open a short while ago.
-      await timeline.getByText(/^\s*(session begins|connected)\s*$/).waitFor();
+      await timeline.getByText(/^\s*(session created|connected)\s*$/).waitFor();
       equal(await table.getByRole("row").count(), 2);
       await clients[700].close();
-      await timeline.getByText("closed by its client").waitFor();
+      await timeline.getByText("session closed").waitFor();
       await Promise.all(clients.map((client) => client.close()));
     },
   },

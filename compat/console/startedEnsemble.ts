@@ -9,6 +9,7 @@ import type { Readable } from "node:stream";
 import { fileURLToPath } from "node:url";
 import { connect, type ZooKeeper } from "../../src/client/node/nodeClient.ts";
 import { freePortsInARow } from "../../test/support/freePorts.ts";
+import { until } from "./scenario.ts";
 
 const program = fileURLToPath(new URL("../../dist/bin/zabra.js", import.meta.url));
 
@@ -44,6 +45,8 @@ export class StartedEnsemble {
     const child = spawn(process.execPath, words, { stdio: ["ignore", "pipe", "inherit"] });
     const ensemble = new StartedEnsemble(child, folder);
     await ensemble.until(["follower", "follower", "leader"]);
+    // A member may have its role before its console listens.
+    for (const { url } of ensemble.members) await until(() => fetch(url).catch(() => null), Boolean);
     return ensemble;
   }
 

@@ -15,15 +15,15 @@ function AdminLogin(): JSX.Element {
   };
   const error = access.value?.error;
   return (
-    <form class="gate" onSubmit={submit}>
-      <h2>For administrators</h2>
+    <form class="panel gate" onSubmit={submit}>
+      <h2>Administrator login</h2>
       <p>
         {server.value?.guest === undefined
-          ? "This server can be reached from other machines, so it shows this only after a login to its AdminServer."
-          : "The observer shows this only to its super user. The name and password are in the file “login” in its data directory."}
+          ? "This server is reachable from other machines, so this view requires AdminServer credentials."
+          : "This view requires the observer's superuser credentials. See the file “login” in its data directory."}
       </p>
       <label>
-        Name
+        Username
         <input name="name" required autocomplete="username" placeholder="super" />
       </label>
       <label>

@@ -1,5 +1,6 @@
 import { computed, effect, signal, type ReadonlySignal } from "@preact/signals";
 import { MemberFeed } from "./memberFeed.ts";
+import { mergeMembers, reportMsMax } from "./mergeMembers.ts";
 import { hear, loginPart, ownFeed, provenLogin, server, type ShownServer } from "./pageFeed.ts";
 
 /** A member, and what it tells the page. */
@@ -13,18 +14,18 @@ const all = signal<readonly FedMember[]>([]);
 /** All members by id, the page's own among them. Empty until its server has said who they are. */
 export const feeds: ReadonlySignal<readonly FedMember[]> = all;
 
-/**
- * The ensemble as far as anybody can tell. A follower hears no acks but its own, and knows only the leader.
- * So its page listens to the leader's console, too, if there is one.
- */
+/** The latest report of each member that the page can currently reach. */
+export const reports: ReadonlySignal<readonly ShownServer[]> = computed(() =>
+  all.value.flatMap(({ feed }) => {
+    const report = feed.server.value;
+    return report !== null && report.role !== "unknown" && feed.quietMs < reportMsMax ? report : [];
+  }),
+);
+
+/** The page's own server, with the members as all reachable feeds report them. */
 export const ensemble: ReadonlySignal<ShownServer | null> = computed(() => {
   const own = server.value;
-  if (own?.role !== "follower" && own?.role !== "observer") return own;
-  // The last words of a former leader say nothing of the present.
-  const leader = all.value
-    .map(({ feed }) => feed.server.value)
-    .find((other) => other?.role === "leader" && other.epoch === own.epoch);
-  return { ...own, members: leader?.members ?? own.members };
+  return own === null ? null : { ...own, members: mergeMembers(own.members, reports.value) };
 });
 
 /** Ids and consoles as a text, which changes only with them. The page's own member has no URL here. */
@@ -41,7 +42,7 @@ effect(() => {
   all.value = listed.map(([id, url]) => {
     if (url === null) return { id, feed: ownFeed };
     const feed = otherFeed();
-    if (url === "") feed.refusal.value = "zabra.consoles does not name the consoles of all members";
+    if (url === "") feed.refusal.value = "zabra.consoles does not list all members";
     // The page's session has its logins at its own member alone, so it is a visitor at the others.
     else ends.push(feed.open(`${url.replace("http", "ws")}console/feed`, () => ({ visit: true, ...login })));
     return { id, feed };

@@ -2,7 +2,6 @@ import { render } from "preact";
 import { ConsoleFrame } from "./frame/consoleFrame.tsx";
 import { keepSurvey } from "./gateway/pageSurvey.ts";
 import { keepKeyboard } from "./keptKeyboard.ts";
-import { OutageNote } from "./outage/outageNote.tsx";
 import { openFeed } from "./pageFeed.ts";
 import { place, readPlace } from "./pagePlace.ts";
 import { openSession } from "./pageSession.ts";
@@ -10,7 +9,7 @@ import { openSession } from "./pageSession.ts";
 await readPlace();
 const root = document.getElementById("console");
 if (root !== null) {
-  render([<OutageNote key="outage" />, <ConsoleFrame key="frame" />], root);
+  render(<ConsoleFrame />, root);
   keepKeyboard(root);
 }
 openSession();

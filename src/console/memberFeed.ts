@@ -62,7 +62,7 @@ export class MemberFeed {
   /** Why it cannot be asked, for the reader. Null if it can, and during the first attempt. */
   readonly trouble: ReadonlySignal<string | null> = computed(() => {
     const since = this.silentSince.value;
-    return this.refusal.value ?? (since === null ? null : `it has been silent since ${clockTime(since)}`);
+    return this.refusal.value ?? (since === null ? null : `no response since ${clockTime(since)}`);
   });
   /** What the server's clock is ahead of the page's monotonic one, in ms. */
   clockMs = 0;
@@ -81,7 +81,7 @@ export class MemberFeed {
 
   /** Connects after a delay, and again whenever the connection is lost. Returns what ends that. */
   open(url: string, greeting: () => PageMessage, delayMs = 0): () => void {
-    const unanswered = `its console at ${new URL(url).host} does not answer`;
+    const unanswered = `its console at ${new URL(url).host} is not responding`;
     if (this.meetings.peek() === 0) this.#heardMs = performance.now();
     const connect = (): void => {
       const socket = new WebSocket(url);
@@ -126,7 +126,7 @@ export class MemberFeed {
     return new Promise((resolve, reject) => {
       const ask = ++this.#asked;
       if (this.silentSince.peek() !== null || !this.send({ ask, what, ...question }))
-        return reject(new Error("there is no connection to the server"));
+        return reject(new Error("the server is unreachable"));
       // The server answers a question by the answer of its kind.
       this.#waiting.set(ask, { settle: (answer) => resolve(answer as Answers[What]), fail: reject });
     });
@@ -142,7 +142,7 @@ export class MemberFeed {
   }
 
   #failAll(): void {
-    for (const { fail } of this.#waiting.values()) fail(new Error("the connection to the server is lost"));
+    for (const { fail } of this.#waiting.values()) fail(new Error("the connection was lost"));
     this.#waiting.clear();
   }
 

@@ -6,7 +6,7 @@ import { clockTime } from "./timeWords.ts";
 /** A member, and why a question to it has failed. */
 type AskedMember = FedMember & { readonly error?: string | null };
 
-/** Names the other members that cannot be asked. The note above the page tells of the page's own. */
+/** Names the other members that cannot be asked. The status bar covers the page's own. */
 export function Unasked({
   members = feeds.value,
 }: {
@@ -20,9 +20,7 @@ export function Unasked({
   return (
     <>
       {Array.from(byReason, ([why, ids]) => (
-        <p key={why} class="note warning">
-          {`${named(ids)} cannot be asked: ${why}.`}
-        </p>
+        <p key={why}>{`No data from ${named(ids)}: ${why}.`}</p>
       ))}
     </>
   );
@@ -36,12 +34,8 @@ export function Restarts({ after, members = feeds.value }: RestartsForm): JSX.El
     if (keptSince > after) add(byTime, clockTime(keptSince), id);
   }
   if (byTime.size === 0) return null;
-  return (
-    <p class="note">
-      {Array.from(byTime, ([time, ids]) => `${named(ids)} started at ${time}. `)}A start loses the figures,
-      votes and steps of writes from before it.
-    </p>
-  );
+  const starts = Array.from(byTime, ([time, ids]) => `${named(ids)} started at ${time}`);
+  return <p>{`Metrics, elections and write traces reset on restart: ${starts.join("; ")}.`}</p>;
 }
 
 function add(idsByText: Map<string, number[]>, text: string, id: number): void {
@@ -49,8 +43,8 @@ function add(idsByText: Map<string, number[]>, text: string, id: number): void {
 }
 
 function named(ids: readonly number[]): string {
-  if (feeds.value.length === 1) return "The server";
-  return `Member${ids.length > 1 ? "s" : ""} ${ids.join(", ")}`;
+  if (feeds.value.length === 1) return "the server";
+  return `member${ids.length > 1 ? "s" : ""} ${ids.join(", ")}`;
 }
 
 interface RestartsForm {

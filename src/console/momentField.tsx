@@ -15,20 +15,20 @@ export function MomentField({ at, onChoose }: MomentFieldForm): JSX.Element {
     const moment = momentOf(text, Date.now());
     if (text === "" || moment !== null)
       return onChoose(moment === null ? [] : [new Date(moment).toISOString()]);
-    field.setCustomValidity("This is no time. Write 14:03, 14:03:59 or 2026-01-31 14:03.");
+    field.setCustomValidity("Enter a time such as 14:03, 14:03:59 or 2026-01-31 14:03.");
     field.reportValidity();
   };
   const shown = at === null ? "" : clockTime(at);
   return (
     <label>
-      Moment
+      Time
       <input
         // What somebody types stays while the view is drawn again, until the moment is another one.
         ref={(field) => {
           if (field !== null && field.dataset["shown"] !== shown)
             field.value = field.dataset["shown"] = shown;
         }}
-        size={10}
+        size={12}
         placeholder="now, or 14:03"
         onInput={({ currentTarget }) => currentTarget.setCustomValidity("")}
         onKeyDown={({ key, currentTarget }) => key === "Enter" && choose(currentTarget)}

@@ -20,7 +20,7 @@ export async function readPlace(): Promise<void> {
 /** Reads JSON beside the page. Rejects with the server's sentence if it refuses. */
 export async function readJson<Form>(name: string): Promise<Form> {
   const response = await fetch(name).catch(() => null);
-  if (response === null) throw new Error("it has ended, or cannot be reached");
+  if (response === null) throw new Error("it has exited or is unreachable");
   if (!response.ok) throw new Error((await response.text()).trim());
   return response.json();
 }

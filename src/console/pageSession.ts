@@ -87,7 +87,7 @@ async function untilClosed(opened: ZooKeeper, isCurrent: () => boolean): Promise
 function showState({ session: { state } }: ZooKeeper): void {
   if (state === connectionNow.value.state) return;
   if (state === "connected" || state === "read-only") connectionNow.value = { state };
-  else connectionNow.value = { state: "lost", why: "the server does not answer" };
+  else connectionNow.value = { state: "lost", why: "the server is not responding" };
 }
 
 function connectAs(form: Login | null): Promise<ZooKeeper> {

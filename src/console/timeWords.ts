@@ -77,6 +77,11 @@ export function clockTime(at: number): string {
   return date === day.format(Date.now()) ? clock.format(at) : `${date}, ${clock.format(at)}`;
 }
 
+/** Explains why data is missing, or stale if it was last received at `at`. */
+export function formatStale(error: string, at: number | null): string {
+  return `${at === null ? "Unavailable" : `As of ${clockTime(at)}`}: ${error}.`;
+}
+
 /**
  * Reads a time of day, which means the last time that a clock has shown it, or a date with its year. Returns
  * ms since 1970, or null for another text.

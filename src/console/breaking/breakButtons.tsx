@@ -1,141 +1,81 @@
-import { useSignal } from "@preact/signals";
 import type { JSX } from "preact";
 import { useEffect } from "preact/hooks";
-import {
-  slowDiskMs,
-  type BreakOrder,
-  type MemberAct,
-  type StagedMember,
-} from "../../core/stats/breakForm.ts";
-import { withText } from "../textScale.ts";
+import { slowDiskMs, type BreakOrder, type StagedMember } from "../../core/stats/breakForm.ts";
 import { openStageLink, order, staged } from "./stageLink.ts";
 
-/** The middle of a card, in CSS pixels beside text of the usual size. */
-interface Spot {
-  readonly x: number;
-  readonly y: number;
-}
-
-interface BreakForm {
-  readonly url: string;
-  /** The cards in the order of the ids. Null if the buttons have no room on the stage. */
-  readonly cards: readonly Spot[] | null;
-  readonly cardHeight: number;
-}
-
-/** With more members, the lines cross where their buttons would be. */
-const linedMembersMax = 3;
-const patienceMs = 1500;
-
-/** Buttons that break each member and each line. Each one becomes the button that undoes it. */
-export function BreakButtons({ url, cards, cardHeight }: BreakForm): JSX.Element {
+/** The fault injection panel. While a fault is active, its button clears it. */
+export function BreakButtons({ url }: { readonly url: string }): JSX.Element {
   useEffect(() => openStageLink(url), [url]);
   const { members = [], error } = staged.value ?? {};
-  const cardOf = (id: number): Spot | undefined => cards?.[id - 1];
-  const lines = members.flatMap((member) =>
-    members.slice(member.id).map(({ id }) => ({ member, other: id })),
-  );
   return (
-    <div class="breaking" role="group" aria-label="Break it">
+    <section class="panel breaking" aria-label="Fault injection">
+      <header>
+        <h2>Fault injection</h2>
+      </header>
       {members.map((member) => (
-        <MemberButtons key={member.id} member={member} card={cardOf(member.id)} below={cardHeight / 2 + 4} />
+        <MemberButtons key={member.id} member={member} />
       ))}
-      <hr />
-      {lines.map(({ member: { id, cutFrom }, other }) => {
-        const [one, two] = members.length > linedMembersMax ? [] : [cardOf(id), cardOf(other)];
-        const isCut = cutFrom.includes(other);
-        const verb = isCut ? "Mend" : "Cut";
-        return (
-          <div
-            key={`${id} ${other}`}
-            {...at(one && two && { x: (one.x + two.x) / 2, y: (one.y + two.y) / 2 })}
-          >
-            <Act
-              given={{ do: isCut ? "mend" : "cut", id, other }}
-              undoes={isCut}
-              text={`${verb} ${id}–${other}`}
-            />
-          </div>
-        );
-      })}
+      {members.length > 1 && (
+        <div>
+          <h3>Network links</h3>
+          {members.flatMap(({ id, cutFrom }) =>
+            members.slice(id).map(({ id: other }) => {
+              const act = cutFrom.includes(other) ? "mend" : "cut";
+              return <FaultButton key={`${id} ${other}`} given={{ do: act, id, other }} />;
+            }),
+          )}
+        </div>
+      )}
       <p role="status" class={error === undefined ? "unseen" : "note bad"}>
-        {error ?? members.map(stateWords).join(" ")}
+        {error ?? members.map(describeFaults).join(" ")}
       </p>
-      {staged.value === null && <p class="faint">Looking for the command that runs these servers…</p>}
-    </div>
+      {staged.value === null && <footer>Connecting to the fault controller…</footer>}
+    </section>
   );
 }
 
-/** The buttons alone, on a page that no server has answered yet. Mostly one does before they would show. */
-export function WithoutStage({ url }: Pick<BreakForm, "url">): JSX.Element {
-  const isLate = useSignal(false);
-  useEffect(() => {
-    const timer = setTimeout(() => (isLate.value = true), patienceMs);
-    return () => clearTimeout(timer);
-  }, []);
-  return <div class="page">{isLate.value && <BreakButtons url={url} cards={null} cardHeight={0} />}</div>;
-}
-
-function at(spot: Spot | undefined): { class?: string; style?: { left: string; top: string } } {
-  return spot === undefined
-    ? {}
-    : { class: "breaking-placed", style: { left: withText(spot.x), top: withText(spot.y) } };
-}
-
-function stateWords({ id, state, isSlow, cutFrom }: StagedMember): string {
-  const cut = cutFrom.length > 0 ? `, cut from ${cutFrom.join(" and ")}` : "";
+function describeFaults({ id, state, isSlow, cutFrom }: StagedMember): string {
+  const cut = cutFrom.length > 0 ? `, disconnected from ${cutFrom.join(" and ")}` : "";
   return `Member ${id} is ${state}${isSlow ? ", with a slow disk" : ""}${cut}.`;
 }
 
-interface MemberForm {
-  readonly member: StagedMember;
-  readonly card: Spot | undefined;
-  /** From the middle of the card to that of the buttons. */
-  readonly below: number;
-}
-
-function MemberButtons({ member: { id, state, isSlow }, card, below }: MemberForm): JSX.Element {
-  const acts: readonly (readonly [MemberAct, string, boolean])[] = [
-    state === "stopped" ? ["start", "Start", true] : ["stop", "Stop", false],
-    state === "paused" ? ["resume", "Resume", true] : ["pause", "Pause", false],
-    isSlow ? ["quicken", "Quicken disk", true] : ["slow", "Slow disk", false],
-  ];
+function MemberButtons({ member: { id, state, isSlow } }: { readonly member: StagedMember }): JSX.Element {
   return (
-    <div {...at(card && { x: card.x, y: card.y + below })}>
-      {card === undefined && <b aria-hidden="true">{id}</b>}
-      {acts.map(([act, text, undoes], i) => (
-        <Act
-          key={i}
-          given={{ do: act, id }}
-          undoes={undoes}
-          text={text}
-          isIdle={act === "pause" && state === "stopped"}
-        />
-      ))}
+    <div>
+      <h3>Member {id}</h3>
+      <FaultButton given={{ do: state === "stopped" ? "start" : "stop", id }} />
+      <FaultButton given={{ do: state === "paused" ? "resume" : "pause", id }} isIdle={state === "stopped"} />
+      <FaultButton given={{ do: isSlow ? "quicken" : "slow", id }} />
     </div>
   );
 }
 
-interface ActForm {
-  readonly given: BreakOrder;
-  readonly text: string;
-  readonly undoes: boolean;
-  /** Whether it would do nothing now. */
-  readonly isIdle?: boolean;
-}
+/** The label and style of each button. Those that clear a fault are primary. */
+const buttons: Readonly<Record<BreakOrder["do"], readonly [text: string, style: string]>> = {
+  stop: ["Stop", "breaking-stop"],
+  start: ["Start", "primary"],
+  pause: ["Pause", ""],
+  resume: ["Resume", "primary"],
+  slow: ["Slow disk", ""],
+  quicken: ["Restore disk", "primary"],
+  cut: ["Disconnect", ""],
+  mend: ["Reconnect", "primary"],
+};
 
-function Act({ given, text, undoes, isIdle = false }: ActForm): JSX.Element {
-  const whose = "other" in given ? "" : `${text.endsWith("disk") ? " of" : ""} member ${given.id}`;
+/** `isIdle` is true if the button would have no effect. */
+function FaultButton({ given, isIdle = false }: { given: BreakOrder; isIdle?: boolean }): JSX.Element {
+  const [text, style] = buttons[given.do];
+  const isLink = "other" in given;
   return (
     <button
       type="button"
-      class={undoes ? "breaking-undo" : undefined}
-      aria-label={`${text}${whose}`}
+      class={style}
+      aria-label={isLink ? undefined : `${text}${text.endsWith("disk") ? " of" : ""} member ${given.id}`}
       aria-disabled={isIdle}
-      title={given.do === "slow" ? `Each sync of its log takes ${slowDiskMs} ms` : undefined}
+      title={given.do === "slow" ? `Delay each fsync by ${slowDiskMs} ms` : undefined}
       onClick={() => order(given)}
     >
-      {text}
+      {isLink ? `${text} ${given.id}–${given.other}` : text}
     </button>
   );
 }

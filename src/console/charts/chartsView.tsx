@@ -1,17 +1,21 @@
 import type { JSX } from "preact";
 import type { Quantiles } from "../../core/stats/feedForm.ts";
+import type { Election } from "../ensemble/electionStory.ts";
+import { elections } from "../ensemble/ensembleView.tsx";
+import { keyOf, leaderChanges, listedElections } from "../ensemble/pastElections.ts";
 import type { Figure } from "../happenings.ts";
 import { feeds, type FedMember } from "../leaderFeed.ts";
 import { Restarts, Unasked } from "../memberNotes.tsx";
 import { MomentField } from "../momentField.tsx";
 import { ownFeed, server } from "../pageFeed.ts";
 import { go, hrefOf, route } from "../pageRoute.ts";
+import { Table } from "../parts.tsx";
 import { clockTime, momentOf, numberText, shortMs, sizeWords } from "../timeWords.ts";
 import { useAnswers } from "../useAnswer.ts";
 import { chartRows, slotOf, type ChartAxis } from "./chartRows.ts";
 import { TimeChart, type ChartLine } from "./timeChart.tsx";
 
-const colours = ["--accent", "--good", "--warning", "--vote", "--bad", "--neutral", "--text"];
+const colours = ["--accent", "--good", "--warning", "--bad", "--neutral", "--text", "--vote"];
 /** Figures come once a second. */
 const oldMs = 3000;
 
@@ -38,25 +42,20 @@ export function ChartsView(): JSX.Element | null {
   const end = Math.min(now, (moment ?? now) + (stepMs * slots) / 2);
   const axis = { start: (Math.ceil(end / stepMs) - slots + 1) * stepMs, stepMs, slots };
   const members = asked.map((member) => charted(member, axis, moment));
-  const common = { axis, moment, onChoose: (at: number) => show(who, span, new Date(at).toISOString()) };
+  const marked = leaderChanges(listedElections(elections.value, server.value.id)).filter(
+    ({ at }) => at >= axis.start && at <= end,
+  );
+  const onChoose = (at: number): void => show(who, span, new Date(at).toISOString());
+  const common = { axis, moment, elections: marked.map(({ at }) => at), onChoose };
   return (
-    <div class="page charts">
-      <div class="charts-head">
+    <div class="page">
+      <div class="panel">
         <Choices who={chosen.length > 0 ? who : "all"} span={span} moment={moment} />
-        <Unasked members={asked} />
-        <Restarts after={axis.start} members={asked} />
-        {moment !== null && now - moment > 3_600_000 && (
-          <p class="note">A server keeps its figures for an hour.</p>
-        )}
-        {members.map((member) => (
-          <Facts key={member.id} member={member} moment={moment} />
-        ))}
-        <p class="faint">
-          {server.value.guest !== undefined &&
-            "Reads, latency, connections, watches and the disk are this observer's own. "}
-          {feeds.value.length > 1 && "Each member counts the requests of its own clients. "}
-          For the hour, and after ten minutes, a point has the mean rate and the worst times of ten seconds.
-        </p>
+        <Table label="Metrics" heads={["Member", ...columns.map(([head]) => head)]} numbersFrom={1}>
+          {members.map((member) => (
+            <Facts key={member.id} member={member} moment={moment} />
+          ))}
+        </Table>
       </div>
       {chartsOf(members).map(([title, text, lines]) => (
         <TimeChart
@@ -65,7 +64,36 @@ export function ChartsView(): JSX.Element | null {
           {...common}
         />
       ))}
+      <div class="panel">
+        <footer>
+          <ElectionLinks marked={marked} />
+          <Unasked members={asked} />
+          <Restarts after={axis.start} members={asked} />
+          <p>
+            {server.value.guest !== undefined &&
+              "Reads, latency, connections, watches and fsync are this observer's. "}
+            {feeds.value.length > 1 && "Each member counts its own clients' requests. "}
+            Metrics are kept for one hour. Points in the 1-hour range, or older than 10 minutes, show the mean
+            rate and worst latency of 10 seconds.
+          </p>
+        </footer>
+      </div>
     </div>
+  );
+}
+
+/** The legend of the election markers, with a link to each replay. */
+function ElectionLinks({ marked }: { readonly marked: readonly Election[] }): JSX.Element | null {
+  if (marked.length === 0) return null;
+  return (
+    <p class="charts-elections">
+      ▼ Leader elections:
+      {marked.map((each) => (
+        <a key={keyOf(each)} href={hrefOf("ensemble", keyOf(each).split("/"))}>
+          {clockTime(each.at)}
+        </a>
+      ))}
+    </p>
   );
 }
 
@@ -82,21 +110,22 @@ interface ChoicesForm {
 function Choices({ who, span, moment }: ChoicesForm): JSX.Element {
   const when = route.value.parts.slice(2);
   return (
-    <div class="tools">
+    <header>
+      <h2>Metrics</h2>
       {feeds.value.length > 1 && (
         <select
           aria-label="Members"
           value={who}
           onChange={({ currentTarget }) => show(currentTarget.value, span, ...when)}
         >
-          <option value="all">all members</option>
+          <option value="all">All members</option>
           {feeds.value.map(({ id }) => (
-            <option key={id} value={id}>{`member ${id}`}</option>
+            <option key={id} value={id}>{`Member ${id}`}</option>
           ))}
         </select>
       )}
       <select
-        aria-label="Time"
+        aria-label="Range"
         value={span === "1h" ? span : "5m"}
         onChange={({ currentTarget }) => show(who, currentTarget.value, ...when)}
       >
@@ -104,8 +133,8 @@ function Choices({ who, span, moment }: ChoicesForm): JSX.Element {
         <option value="1h">1 hour</option>
       </select>
       <MomentField at={moment} onChoose={(parts) => show(who, span, ...parts)} />
-      {moment !== null && <a href={hrefOf("transactions", when)}>Transactions until then</a>}
-    </div>
+      {moment !== null && <a href={hrefOf("transactions", when)}>Transactions at this time</a>}
+    </header>
   );
 }
 
@@ -130,62 +159,52 @@ function chartsOf(members: readonly Charted[]): [string, (value: number) => stri
     members.map((member, i) => line(member, `member ${member.id}`, colours[i % colours.length], value));
   if (members.length !== 1)
     return [
-      ["Reads a second", numberText, each(reads)],
-      ["Writes a second", numberText, each(writes)],
-      ["Latency of requests, the slowest", shortMs, each((figure) => figure.latencyMs?.max)],
-      ["Time until the log is on disk, the slowest", shortMs, each((figure) => figure.fsyncMs?.max)],
+      ["Reads per second", numberText, each(reads)],
+      ["Writes per second", numberText, each(writes)],
+      ["Request latency (max)", shortMs, each((figure) => figure.latencyMs?.max)],
+      ["Fsync latency (max)", shortMs, each((figure) => figure.fsyncMs?.max)],
       ["Connections", numberText, each((figure) => figure.connections)],
     ];
   const [one] = members;
   const quantiles = (of: (figure: Figure) => Quantiles | null): ChartLine[] => [
-    line(one, "half within", "--accent", (figure) => of(figure)?.p50),
-    line(one, "99 % within", "--warning", (figure) => of(figure)?.p99),
-    line(one, "slowest", "--text-faint", (figure) => of(figure)?.max),
+    line(one, "p50", "--accent", (figure) => of(figure)?.p50),
+    line(one, "p99", "--warning", (figure) => of(figure)?.p99),
+    line(one, "max", "--text-faint", (figure) => of(figure)?.max),
   ];
   return [
     [
-      "Requests a second",
+      "Requests per second",
       numberText,
       [line(one, "reads", "--accent", reads), line(one, "writes", "--good", writes)],
     ],
-    ["Latency of requests", shortMs, quantiles(({ latencyMs }) => latencyMs)],
-    ["Time until the log is on disk", shortMs, quantiles(({ fsyncMs }) => fsyncMs)],
+    ["Request latency", shortMs, quantiles(({ latencyMs }) => latencyMs)],
+    ["Fsync latency", shortMs, quantiles(({ fsyncMs }) => fsyncMs)],
     ["Connections", numberText, [line(one, "open", "--accent", (figure) => figure.connections)]],
   ];
 }
 
-/** What a member has at the moment, or had when it told it last. */
-function Facts({
-  member,
-  moment,
-}: {
-  readonly member: Charted;
-  readonly moment: number | null;
-}): JSX.Element | null {
+const columns: readonly (readonly [head: string, format: (figure: Figure) => string])[] = [
+  ["Connections", ({ connections }) => numberText(connections)],
+  ["Sessions", ({ sessions }) => numberText(sessions)],
+  ["Watches", ({ watches }) => numberText(watches)],
+  ["Znodes", ({ znodes }) => numberText(znodes)],
+  ["Data size", ({ dataBytes }) => sizeWords(dataBytes)],
+  ["Memory", ({ memoryBytes }) => sizeWords(memoryBytes)],
+  ["Outstanding requests", ({ outstanding }) => numberText(outstanding)],
+  ["As of", ({ at }) => clockTime(at)],
+];
+
+/** A member's metrics at the selected time, or the last ones that it reported. */
+function Facts({ member, moment }: { member: Charted; moment: number | null }): JSX.Element {
   const shown = member.figure ?? (moment === null ? member.feed.figures.value.at(-1) : undefined);
-  const isAlone = feeds.value.length === 1;
-  const name = isAlone ? "The server" : `Member ${member.id}`;
-  if (shown === undefined)
-    return moment === null ? null : <p>{name}: no figures of this moment are known.</p>;
-  const facts: readonly (readonly [string, string])[] = [
-    ...(isAlone ? [] : [["Member", String(member.id)] as const]),
-    ["Connections", numberText(shown.connections)],
-    ["Sessions", numberText(shown.sessions)],
-    ["Watches", numberText(shown.watches)],
-    ["Znodes", numberText(shown.znodes)],
-    ["Data", sizeWords(shown.dataBytes)],
-    ["Memory", sizeWords(shown.memoryBytes)],
-    ["Waiting requests", numberText(shown.outstanding)],
-    ...(moment !== null || member.figure === null ? [["As of", clockTime(moment ?? shown.at)] as const] : []),
-  ];
   return (
-    <dl class="charts-facts" aria-label={isAlone ? "Now" : name}>
-      {facts.map(([title, value]) => (
-        <div key={title}>
-          <dt class="faint">{title}</dt>
-          <dd>{value}</dd>
-        </div>
+    <tr class={member.figure === null ? "charts-stale" : ""}>
+      <th scope="row">{member.id}</th>
+      {columns.map(([head, format]) => (
+        <td key={head} class="number">
+          {shown === undefined ? "–" : format(shown)}
+        </td>
       ))}
-    </dl>
+    </tr>
   );
 }

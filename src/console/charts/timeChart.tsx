@@ -26,11 +26,14 @@ interface TimeChartForm {
   readonly axis: ChartAxis;
   /** The chosen moment, in ms since 1970. */
   readonly moment: number | null;
+  /** When elections began, in ms since 1970. */
+  readonly elections: readonly number[];
   readonly onChoose: (at: number) => void;
 }
 
 /** Lines over time. The legend shows the values at the pointer, if there is one. A click chooses a moment. */
-export function TimeChart({ title, lines, text, axis, moment, onChoose }: TimeChartForm): JSX.Element {
+export function TimeChart(props: TimeChartForm): JSX.Element {
+  const { title, lines, text, axis, moment, elections, onChoose } = props;
   const place = useRef<HTMLDivElement>(null);
   const chart = useRef<uPlot | null>(null);
   const pointed = useSignal<number | null>(null);
@@ -61,11 +64,14 @@ export function TimeChart({ title, lines, text, axis, moment, onChoose }: TimeCh
   useEffect(() => {
     const times = Array.from({ length: axis.slots }, (_, slot) => timeOf(slot) / 1000);
     chart.current?.setData([times, ...lines.map(({ values }) => values)]);
-    chart.current?.over.style.setProperty("--moment", placeOf(moment, axis));
+    chart.current?.under.replaceChildren(
+      ...elections.map((at) => createMarker("chart-election", at, axis)),
+      ...(moment === null ? [] : [createMarker("chart-moment", moment, axis)]),
+    );
   }, [lines, scale.value]);
   const slot = pointed.value;
   return (
-    <figure class="chart">
+    <figure class="panel chart">
       <figcaption>
         <h2>{title}</h2>
         <dl>
@@ -73,7 +79,7 @@ export function TimeChart({ title, lines, text, axis, moment, onChoose }: TimeCh
             <div key={line.title}>
               <dt>
                 <i style={{ background: `var(${line.colour})` }} />
-                {line.title}
+                {line.title}:
               </dt>
               <dd>{valueText(slot === null ? line.value : (line.values[slot] ?? null), text)}</dd>
             </div>
@@ -90,10 +96,11 @@ export function TimeChart({ title, lines, text, axis, moment, onChoose }: TimeCh
   );
 }
 
-/** Returns where a moment lies on an axis, as CSS has it. Null outside of it. */
-function placeOf(moment: number | null, { start, stepMs, slots }: ChartAxis): string | null {
-  const share = ((moment ?? -Infinity) - start) / ((slots - 1) * stepMs);
-  return share >= 0 && share <= 1 ? `${100 * share}%` : null;
+/** Creates a vertical line at a point in time. The plot area clips lines outside the axis. */
+function createMarker(className: string, at: number, { start, stepMs, slots }: ChartAxis): HTMLElement {
+  const marker = Object.assign(document.createElement("i"), { className });
+  marker.style.left = `${(100 * (at - start)) / ((slots - 1) * stepMs)}%`;
+  return marker;
 }
 
 function valueText(value: number | null, text: (value: number) => string): string {
@@ -101,6 +108,9 @@ function valueText(value: number | null, text: (value: number) => string): strin
 }
 
 const hourAndMinute = new Intl.DateTimeFormat("en", { hour: "2-digit", minute: "2-digit", hourCycle: "h23" });
+
+/** Without multiples of 2.5, which would be rounded on an axis of counts. */
+const yIncrements = [0.1, 1, 10, 100, 1e3, 1e4, 1e5, 1e6].flatMap((unit) => [unit, 2 * unit, 5 * unit]);
 
 function optionsOf(
   { lines, text }: Pick<TimeChartForm, "lines" | "text">,
@@ -111,7 +121,11 @@ function optionsOf(
   const scale = textScale();
   // Where the scale ends if all values are smaller. Counts have whole numbers on it.
   const scaleMin = text === shortMs ? 1 : 4;
-  const axis = { stroke: faint, font: `${12 * scale}px system-ui, sans-serif`, ticks: { show: false } };
+  const axis = {
+    stroke: faint,
+    font: `${11 * scale}px ${getComputedStyle(document.body).fontFamily}`,
+    ticks: { show: false },
+  };
   return {
     width: 600,
     height: 190 * scale,
@@ -124,7 +138,7 @@ function optionsOf(
       {
         ...axis,
         grid: { show: false },
-        size: 50 * scale,
+        size: 28 * scale,
         space: 80 * scale,
         incrs: [60, 120, 300, 600, 1200, 1800, 3600],
         values: (_, splits) => splits.map((at) => hourAndMinute.format(at * 1000)),
@@ -132,8 +146,9 @@ function optionsOf(
       {
         ...axis,
         grid,
-        size: 64 * scale,
-        space: 36 * scale,
+        size: 60 * scale,
+        space: 28 * scale,
+        incrs: yIncrements,
         values: (_, splits) => splits.map((value) => text(value)),
       },
     ],

@@ -1,5 +1,5 @@
 import type { Member, RoleEvent, VoteEvent } from "../../core/stats/feedForm.ts";
-import { capital, inWords, listed, quorumOf, votersOf, type Mark, type Scene, type Story } from "./scene.ts";
+import { capital, listed, quorumOf, votersOf, type Mark, type Scene, type Story } from "./scene.ts";
 
 /** What one election is told from. */
 export interface Election {
@@ -48,10 +48,10 @@ class ElectionTeller {
     const isLost = before !== null && before !== self;
     if (isLost) this.#gone.add(before);
     this.#add({
-      chapter: "Silence",
+      chapter: "No leader",
       sentence: isLost
-        ? `Member ${before}, the leader, is silent. Without a leader nobody can write, so the others vote.`
-        : "Nobody leads. Without a leader nobody can write, so the members vote.",
+        ? `Member ${self} loses contact with the leader, member ${before}, and starts an election.`
+        : `Member ${self} has no leader and starts an election.`,
       afterMs: 0,
     });
   }
@@ -117,7 +117,7 @@ class ElectionTeller {
       winner === null ? `Member ${id} has found the leader` : `Member ${winner} leads epoch ${epoch}`;
     this.#add({
       chapter: "Leader",
-      sentence: `${leads}. The others copy what they lack, and clients can write again.`,
+      sentence: `${leads}. Followers synchronize with it, and writes resume.`,
       leader: winner,
       afterMs: at - this.#election.at,
     });
@@ -146,7 +146,7 @@ class ElectionTeller {
     this.winner = candidate;
     this.#add({
       chapter: "Quorum",
-      sentence: `Members ${listed(supporters)} vote for member ${candidate}. ${capital(inWords(supporters.length))} of ${inWords(this.#voters.length)} are a majority: it is elected.`,
+      sentence: `Members ${listed(supporters)} vote for member ${candidate}. ${supporters.length} of ${this.#voters.length} is a quorum, so it is elected.`,
       tally: this.#tally(candidate),
       afterMs: at - this.#election.at,
     });
@@ -166,14 +166,11 @@ function isVote(event: VoteEvent): event is Vote {
 
 /** Says why a voter prefers a candidate. This is the order in which FastLeaderElection compares them. */
 function whyBetter(vote: Vote, before: Vote): string {
-  if (vote.epoch > before.epoch)
-    return `it comes from a later epoch, ${vote.epoch} instead of ${before.epoch}`;
-  if (BigInt(vote.zxid) > BigInt(before.zxid)) return `it has more transactions, up to ${vote.zxid}`;
-  if (vote.zxid === before.zxid && vote.for > before.for && BigInt(vote.zxid) === 0n)
-    return "both have no transactions yet, and then the higher number wins";
+  if (vote.epoch > before.epoch) return `it has a higher epoch (${vote.epoch} versus ${before.epoch})`;
+  if (BigInt(vote.zxid) > BigInt(before.zxid)) return `it has a higher zxid (${vote.zxid})`;
   if (vote.zxid === before.zxid && vote.for > before.for)
-    return `both have all transactions up to ${vote.zxid}, and then the higher number wins`;
-  return "the other one can no longer be heard";
+    return `both are at zxid ${vote.zxid}, so the higher server ID wins`;
+  return "the previous candidate is unreachable";
 }
 
 function firstVotes(votes: readonly Vote[]): string {
@@ -183,8 +180,8 @@ function firstVotes(votes: readonly Vote[]): string {
     state === "looking"
       ? `member ${from} votes for member ${candidate}`
       : from === candidate
-        ? `member ${from} leads already`
-        : `member ${from} follows member ${candidate} already`,
+        ? `member ${from} is already the leader`
+        : `member ${from} already follows member ${candidate}`,
   );
   if (own.length === 1) texts.unshift(`member ${own[0].from} votes for itself`);
   if (own.length > 1)

@@ -1,10 +1,14 @@
 import { computed, useComputed, useSignal, useSignalEffect, type Signal } from "@preact/signals";
 import type { JSX } from "preact";
 import { useEffect, useMemo, useRef } from "preact/hooks";
-import { clockTime, agoWords } from "../timeWords.ts";
+import type { Member } from "../../core/stats/feedForm.ts";
+import { BreakButtons } from "../breaking/breakButtons.tsx";
+import { staged } from "../breaking/stageLink.ts";
+import { agoWords, clockTime, shortMs } from "../timeWords.ts";
 import { isZxid } from "../happenings.ts";
 import { ensemble, feeds } from "../leaderFeed.ts";
 import { feedLogin, happenings, type ShownServer } from "../pageFeed.ts";
+import { place } from "../pagePlace.ts";
 import { route } from "../pageRoute.ts";
 import { login } from "../pageSession.ts";
 import { Restarts, Unasked } from "../memberNotes.tsx";
@@ -12,11 +16,11 @@ import { LinkedWrite, type PastTxn } from "./linkedWrite.tsx";
 import { electionsOf, keyOf, linkedElection, listedElections, storyTitles } from "./pastElections.ts";
 import { MemberTable } from "./memberTable.tsx";
 import { isStill, Stage } from "./stage.tsx";
-import { StoryControls } from "./storyControls.tsx";
-import { isPast, StoryPlayer, type Told } from "./storyPlayer.ts";
+import { Steps, StoryControls } from "./storyControls.tsx";
+import { StoryPlayer, type Told } from "./storyPlayer.ts";
 
 /** The elections of all members. */
-const elections = computed(() =>
+export const elections = computed(() =>
   feeds.value.flatMap(({ id, feed }) =>
     electionsOf(feed.ballots.value, id, feed.server.peek()?.keptSince ?? 0),
   ),
@@ -41,19 +45,41 @@ const linked = computed(() => {
 /** The key of the story that the address names. */
 const chosen = computed(() => (linked.value === undefined ? route.value.parts[0] : keyOf(linked.value)));
 
-/** The members: a write or an election on the stage, and below it where each of them is. */
-export function EnsembleView(): JSX.Element | null {
+/** The member table, and below it the replay and the fault injection panel. */
+export function EnsembleView(): JSX.Element {
+  const now = ensemble.value;
+  const members = now?.members.map(asStaged) ?? [];
+  const url = place.value.breaking;
+  return (
+    <div class="page">
+      {now !== null && <MemberTable id={now.id} members={members} />}
+      {now !== null && <Replay now={{ ...now, members }} />}
+      {url !== undefined && <BreakButtons url={url} />}
+    </div>
+  );
+}
+
+/** The fault controller knows the members' roles even if the page cannot reach them. */
+function asStaged(member: Member, index: number): Member {
+  const known = staged.value?.members[index];
+  if (known?.state === "stopped") return { ...member, role: "gone" };
+  if (known?.state !== "running" || member.role !== "unknown") return member;
+  return { ...member, role: known.role ?? "looking" };
+}
+
+/** Replays a write or an election in slow motion. */
+function Replay({ now }: { readonly now: ShownServer }): JSX.Element {
   // A story may have paths that the next reader may not know.
   const player = useMemo(() => new StoryPlayer(isStill), [login.value]);
   useEffect(() => () => player.close(), [player]);
   const past = useSignal<PastTxn | null>(null);
   const titles = useComputed(() => {
     const txns = happenings.value.filter((event) => event.kind === "txn");
-    const now = ensemble.value;
-    if (now === null) return [];
+    const latest = ensemble.value;
+    if (latest === null) return [];
     if (past.value !== null && !txns.some(({ zxid }) => zxid === past.value?.zxid)) txns.unshift(past.value);
-    const listed = listedElections(elections.value, now.id, linked.value);
-    return storyTitles(now, txns, listed, chosen.value, feedLogin.value?.session);
+    const listed = listedElections(elections.value, latest.id, linked.value);
+    return storyTitles(latest, txns, listed, chosen.value, feedLogin.value?.session);
   });
   useSignalEffect(() => player.offer(titles.value));
   // A link from a znode or from the log names a transaction, of which the feed may tell a moment later.
@@ -64,31 +90,26 @@ export function EnsembleView(): JSX.Element | null {
     shown.current = title.key;
     player.choose(title);
   });
-  const now = ensemble.value;
-  if (now === null) return null;
   const told = player.told.value;
-  const index = player.index.value;
   return (
-    <div class="page ensemble">
+    <section class="panel ensemble-story" aria-label="Replay">
+      <StoryControls player={player} titles={titles} />
       <LinkNote past={past} />
-      <section class="ensemble-story" aria-label="What happens">
-        <p class="ensemble-sentence" aria-live="polite">
-          {told !== null && <time>{timeOf(told, now.at)}</time>}
-          {player.scene.value?.sentence ?? calmSentence(now)}
-        </p>
-        <Stage
-          members={now.members}
-          isNow={told?.isOpen === true}
-          scene={player.scene.value}
-          before={told?.scenes[index - 1] ?? null}
-          hasArrived={player.hasArrived.value}
-          client={told?.client ?? null}
-          zxid={told?.zxid ?? null}
-        />
-        <StoryControls player={player} titles={titles} />
-      </section>
-      <MemberTable server={now} />
-    </div>
+      <p class="ensemble-sentence" aria-live="polite">
+        {player.scene.value?.sentence ?? calmSentence(now)}
+      </p>
+      <Stage
+        members={now.members}
+        isNow={told?.isOpen === true}
+        scene={player.scene.value}
+        before={told?.scenes[player.index.value - 1] ?? null}
+        hasArrived={player.hasArrived.value}
+        client={told?.client ?? null}
+        zxid={told?.zxid ?? null}
+      />
+      <Steps player={player} />
+      <footer>{told === null ? "Showing the current state." : describeReplay(told, now.at)}</footer>
+    </section>
   );
 }
 
@@ -104,11 +125,11 @@ function LinkNote({ past }: { readonly past: Signal<PastTxn | null> }): JSX.Elem
   const named = feeds.value.filter(({ id }) => String(id) === member);
   if (String(self) === member || isAwaited.value) return null;
   return (
-    <div class="ensemble-notes">
-      <p class="note warning">
+    <div class="note warning">
+      <p>
         {self === undefined
-          ? "No member that answers has kept this election."
-          : `Member ${member} does not tell this election. This is how member ${self} saw it.`}
+          ? "No reachable member has a record of this election."
+          : `Member ${member} has not reported this election. Showing the view of member ${self}.`}
       </p>
       <Unasked members={named} />
       <Restarts after={Number(at)} members={named} />
@@ -116,27 +137,20 @@ function LinkNote({ past }: { readonly past: Signal<PastTxn | null> }): JSX.Elem
   );
 }
 
-const minuteMs = 60_000;
-
-/**
- * Says when a story was, if that is not now. An election is told more slowly than it was, so it is over while
- * the leader is still missing on the stage.
- */
-function timeOf({ title, isOpen }: Told, now: number): string {
-  if (!isPast(title) && (title.kind !== "election" || isOpen)) return "";
-  // A screen reader would tell each second.
-  const ago = now - title.at < minuteMs ? "" : `, ${agoWords(title.at, now)}`;
-  return `${clockTime(title.at)}${ago}: `;
+/** A replay is always behind the present, so it states when the event happened. */
+function describeReplay({ title, scenes, isOpen }: Told, nowMs: number): string {
+  const ms = scenes.findLast(({ afterMs }) => afterMs !== null)?.afterMs ?? null;
+  const duration = isOpen ? " Still in progress." : ms === null ? "" : ` Actual duration: ${shortMs(ms)}.`;
+  return `Slow-motion replay of ${clockTime(title.at)} (${agoWords(title.at, nowMs)}).${duration}`;
 }
 
-/** Says how things are while nothing happens. */
+/** Describes the current state while nothing is being replayed. */
 function calmSentence({ role, members, epoch, guest }: ShownServer): string {
   const leader = members.find((member) => member.role === "leader");
   if (epoch === undefined) return "This server is loading its data.";
-  const hint =
-    guest === undefined ? "Change a znode, and watch the write pass here." : "Its next write passes here.";
-  if (leader?.silentMs !== undefined) return `Member ${leader.id} leads epoch ${epoch}, and is silent.`;
-  if (leader !== undefined) return `Member ${leader.id} leads epoch ${epoch}. ${hint}`;
+  const hint = guest === undefined ? "Change a znode to see the write here." : "The next write appears here.";
+  if (leader?.silentMs !== undefined) return `The leader, member ${leader.id}, is not responding.`;
+  if (leader !== undefined) return `Member ${leader.id} leads epoch ${leader.epoch ?? epoch}. ${hint}`;
   if (role === "looking" || role === "read-only") return "This member has no leader.";
-  return role === "unknown" ? "This server is silent." : hint;
+  return role === "unknown" ? "This server is not responding." : hint;
 }

@@ -33,18 +33,16 @@ export function LinkedWrite({ zxid, found }: LinkedWriteForm): JSX.Element | nul
   }, [isWhole, ...all.map(({ answer }) => answer)]);
   if (!isWhole || txn !== undefined) return null;
   const logged = told.find(({ path }) => path !== undefined) ?? told[0];
-  const why =
-    all.find(({ feed }) => feed === ownFeed)?.error ??
-    "no member that answers has committed it, or still keeps it";
+  const why = all.find(({ feed }) => feed === ownFeed)?.error ?? "no reachable member has a record of it";
   return (
-    <div class="ensemble-notes">
-      <p class="note warning">
+    <div class="note warning">
+      <p>
         {logged === undefined ? (
           `Transaction ${zxid} cannot be shown: ${why}.`
         ) : (
           <>
             <a href={hrefOf("transactions", [zxid])}>{`Transaction ${zxid}`}</a>
-            {` is ${txnTitle(logged)}, at ${clockTime(logged.at)}. It cannot be played: members keep the steps of a sample of writes, and the log has none.`}
+            {` is ${txnTitle(logged)}, at ${clockTime(logged.at)}. It cannot be replayed, because only a sample of writes is traced.`}
           </>
         )}
       </p>

@@ -57,13 +57,24 @@ export function linkedElection(all: readonly Election[], member: number, at: num
 export function listedElections(all: readonly Election[], own: number, linked?: Election): Election[] {
   const listed = all.filter(({ self }) => self === own);
   for (const each of all) {
-    const last = each.events.at(-1);
-    const isOver = last?.kind === "role" && !isSearching(last.role);
-    const isNew = isOver && !listed.some(({ at }) => Math.abs(at - each.at) < sameMs);
+    const isNew = epochAfter(each) !== null && !listed.some(({ at }) => Math.abs(at - each.at) < sameMs);
     // The page's own member may tell of it in a moment, so it is not played as live.
     if (each.self !== own && (each === linked || isNew)) listed.push({ ...each, heardMs: -Infinity });
   }
   return listed;
+}
+
+/** Returns the epoch in which an election ended, or null while it is in progress. */
+function epochAfter({ events }: Election): number | null {
+  const last = events.at(-1);
+  return last?.kind === "role" && !isSearching(last.role) ? last.epoch : null;
+}
+
+/** Returns the first election of each epoch. In later ones, a member only rejoined the existing leader. */
+export function leaderChanges(elections: readonly Election[]): Election[] {
+  return elections
+    .toSorted((a, b) => a.at - b.at)
+    .filter((each, i, all) => all.findIndex((other) => epochAfter(other) === epochAfter(each)) === i);
 }
 
 /** Returns the members as far as the steps of an earlier transaction tell of them. */
@@ -109,7 +120,7 @@ export function storyTitles(
   const ofElections = elections.map((election): StoryTitle => ({
     key: keyOf(election),
     kind: "election",
-    title: election.self === id ? "election of a leader" : `election, as member ${election.self} saw it`,
+    title: election.self === id ? "leader election" : `leader election (member ${election.self})`,
     at: election.at,
     heardMs: election.heardMs,
     tell: () => electionStory(election, members),

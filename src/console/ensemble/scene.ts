@@ -20,12 +20,12 @@ export interface Scene {
 
 export type Chapter =
   | "Request"
-  | "To leader"
+  | "Forward"
   | "Proposal"
   | "Ack"
   | "Commit"
   | "Reply"
-  | "Silence"
+  | "No leader"
   | "Vote"
   | "Quorum"
   | "Leader";
@@ -96,13 +96,6 @@ export function votersOf(members: readonly Member[]): number[] {
 /** Returns how many of the voters make a quorum. */
 export function quorumOf(voters: number): number {
   return Math.floor(voters / 2) + 1;
-}
-
-const smallNumbers = ["none", "one", "two", "three", "four", "five", "six", "seven", "eight", "nine"];
-
-/** Returns a number as a sentence has it: words up to nine. */
-export function inWords(count: number): string {
-  return smallNumbers[count] ?? String(count);
 }
 
 /** Returns `1`, `1 and 2` or `1, 2 and 3`. */

@@ -2,9 +2,8 @@ import { useSignal } from "@preact/signals";
 import type { JSX } from "preact";
 import { useLayoutEffect, useRef } from "preact/hooks";
 import type { Member } from "../../core/stats/feedForm.ts";
-import { BreakButtons } from "../breaking/breakButtons.tsx";
 import { staged } from "../breaking/stageLink.ts";
-import { place as pagePlace } from "../pagePlace.ts";
+import { formatRole } from "../parts.tsx";
 import { textScale, withText } from "../textScale.ts";
 import {
   quorumOf,
@@ -29,9 +28,6 @@ import {
 import { travelMs } from "./storyPlayer.ts";
 
 const widthMin = 320;
-/** On a narrower stage, and with more members, the buttons that break them stand below it. */
-const buttonsWidthMin = 720;
-const buttonsMembersMax = 5;
 
 interface StageForm {
   readonly members: readonly Member[];
@@ -46,15 +42,12 @@ interface StageForm {
   readonly zxid: string | null;
 }
 
-/**
- * The members as places on a stage. Where a command runs them for a person, it has buttons that break them.
- */
-export function Stage(form: StageForm): JSX.Element {
-  const place = useRef<HTMLDivElement>(null);
+/** Returns the width of an element, in pixels at the default text size. */
+function useWidth(element: { readonly current: HTMLElement | null }): number {
   const width = useSignal(0);
   useLayoutEffect(() => {
-    if (place.current === null) return undefined;
-    const { current } = place;
+    const { current } = element;
+    if (current === null) return undefined;
     const measure = (): void => void (width.value = Math.round(current.clientWidth / textScale()));
     // With the size of the text, the height of the stage changes.
     const observer = new ResizeObserver(measure);
@@ -62,57 +55,22 @@ export function Stage(form: StageForm): JSX.Element {
     measure();
     return () => observer.disconnect();
   }, []);
-  const members = form.members.map(asStaged);
-  const plan = stagePlan(
-    Math.max(width.value, widthMin),
-    members.map(({ id }) => id),
-  );
-  const url = pagePlace.value.breaking;
-  const hasRoom = width.value >= buttonsWidthMin && members.length <= buttonsMembersMax;
-  return (
-    <div class="breaking-stage" ref={place}>
-      <Picture {...form} members={members} plan={plan} width={Math.max(width.value, widthMin)} />
-      {url !== undefined && (
-        <BreakButtons
-          url={url}
-          cards={hasRoom ? [...plan.members.values()] : null}
-          cardHeight={plan.card.height}
-        />
-      )}
-    </div>
-  );
+  return Math.max(width.value, widthMin);
 }
 
-/** The command that runs the members knows their roles also while the page's own member is silent. */
-function asStaged(member: Member, index: number): Member {
-  const known = staged.value?.members[index];
-  if (known?.state === "stopped") return { ...member, role: "gone" };
-  if (known?.state !== "running" || member.role !== "unknown") return member;
-  return { ...member, role: known.role ?? "looking" };
-}
-
-/**
- * What passes between the members. The sentences beside the picture say the same to those who do not see it.
- */
-function Picture({
-  members,
-  isNow,
-  scene,
-  before,
-  hasArrived,
-  client,
-  zxid,
-  plan,
-  width,
-}: StageForm & Pick<LinesForm, "plan" | "width">): JSX.Element {
+/** The diagram of the messages between members. The caption says the same to screen readers. */
+export function Stage({ members, isNow, scene, before, hasArrived, client, zxid }: StageForm): JSX.Element {
+  const box = useRef<HTMLDivElement>(null);
+  const width = useWidth(box);
   const ids = members.map(({ id }) => id);
+  const plan = stagePlan(width, ids);
   const leader = scene === null ? leaderOf(members) : scene.leader;
   const roles = new Map(members.map((member) => [member.id, roleIn(scene, isNow, member, leader)]));
   const present = ids.filter((id) => roles.get(id) !== "gone" && roles.get(id) !== "unknown");
   const messages = (scene?.messages ?? []).filter(({ to }) => roles.get(Number(to)) !== "gone");
   const tally = scene?.tally ?? null;
   return (
-    <div class="ensemble-stage" style={{ height: withText(plan.height) }} aria-hidden="true">
+    <div ref={box} class="ensemble-stage" style={{ height: withText(plan.height) }} aria-hidden="true">
       <Lines plan={plan} width={width} ids={present} leader={leader} scene={scene} client={client} />
       {messages.map((message, i) => (
         <MessageFlight
@@ -164,11 +122,12 @@ function roleIn(
   leader: number | null,
 ): Member["role"] {
   if (scene === null || role === "observer" || role === "standalone") return role;
-  const { isGone, isUnknown } = scene.marks.get(id) ?? {};
+  const { isGone, isUnknown, ballot } = scene.marks.get(id) ?? {};
   if (isGone === true || (isNow && role === "gone")) return "gone";
   if (isObserver === true) return "observer";
   if (isUnknown === true) return "unknown";
-  if (leader === null) return "looking";
+  // A member whose vote has not arrived may be following a leader on the other side of a partition.
+  if (leader === null) return isNow && ballot === undefined ? role : "looking";
   return id === leader ? "leader" : "follower";
 }
 
@@ -229,7 +188,7 @@ interface MemberCardForm {
   readonly size: Size;
 }
 
-const entryWords = { received: "writing", synced: "on disk", committed: "committed" } as const;
+const entryWords = { received: "writing", synced: "synced", committed: "committed" } as const;
 
 /** A member on the stage: its number, its role, and what it has of the write, or for whom it votes. */
 function MemberCard({ id, role, mark, zxid, at, size }: MemberCardForm): JSX.Element {
@@ -239,7 +198,7 @@ function MemberCard({ id, role, mark, zxid, at, size }: MemberCardForm): JSX.Ele
     <div class={`ensemble-member ${role} ${size.width < 200 ? "slim" : ""}`} style={placed(at, size)}>
       <div class="ensemble-name">
         <b>{id}</b>
-        {isPaused ? "paused" : role}
+        {isPaused ? "paused" : formatRole(role)}
       </div>
       {mark.ballot !== undefined && (
         <div class="ensemble-ballot">
@@ -314,7 +273,7 @@ function TallyDots({ tally, at }: { readonly tally: Tally; readonly at: Point })
         {Array.from({ length: voters }, (_, i) => (
           <i key={i} class={i < yes ? "yes" : ""} />
         ))}
-        {isEnough && <b>majority</b>}
+        {isEnough && <b>quorum</b>}
       </div>
       <span>
         {yes} of {voters} {what}

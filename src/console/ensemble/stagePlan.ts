@@ -45,8 +45,8 @@ function angleOf(place: number, places: number): number {
 
 function widePlan(width: number, ids: readonly number[]): StagePlan {
   const isCrowded = ids.length > 5;
-  const card = { width: isCrowded ? 184 : 236, height: 84 };
-  const height = isCrowded ? 500 : 400;
+  const card = { width: isCrowded ? 184 : 236, height: 76 };
+  const height = isCrowded ? 500 : ids.length > 3 ? 400 : 350;
   const middle = { x: width / 2, y: height / 2 - 28 };
   const radius = {
     x: Math.min(width / 2 - card.width / 2 - 16, 400),
@@ -64,7 +64,7 @@ function widePlan(width: number, ids: readonly number[]): StagePlan {
 }
 
 function narrowPlan(width: number, ids: readonly number[]): StagePlan {
-  const card = { width: Math.min(124, (width - 80) / 2), height: 96 };
+  const card = { width: Math.min(140, (width - 80) / 2), height: 96 };
   const rowHeight = card.height + 56;
   const hasTop = ids.length % 2 === 1;
   const rows = Math.ceil(ids.length / 2);

@@ -1,8 +1,9 @@
 import { useSignal, type ReadonlySignal } from "@preact/signals";
 import type { JSX } from "preact";
 import { hrefOf } from "../pageRoute.ts";
+import { Icon } from "../parts.tsx";
 import { clockTime, shortMs } from "../timeWords.ts";
-import type { Story, StoryTitle } from "./scene.ts";
+import type { StoryTitle } from "./scene.ts";
 import type { StoryPlayer } from "./storyPlayer.ts";
 
 interface StoryControlsForm {
@@ -15,58 +16,48 @@ export function StoryControls({ player, titles }: StoryControlsForm): JSX.Elemen
   const told = player.told.value;
   const index = player.index.value;
   const isPlaying = player.isPlaying.value;
+  const stepButton = (label: string, icon: string, target: number): JSX.Element => (
+    <button
+      type="button"
+      class="icon"
+      aria-label={label}
+      aria-disabled={told?.scenes[target] === undefined}
+      onClick={() => player.stepTo(target)}
+    >
+      <Icon path={icon} />
+    </button>
+  );
   return (
-    <div class="ensemble-controls">
-      <Steps player={player} />
-      <Reality story={told} />
+    <header>
+      <h2>Replay</h2>
       <MissedElection player={player} titles={titles} />
-      <div class="ensemble-buttons">
-        <button
-          type="button"
-          class="icon"
-          aria-label="Previous step"
-          aria-disabled={index === 0}
-          onClick={() => player.stepTo(index - 1)}
-        >
-          <svg viewBox="0 0 20 20" aria-hidden="true">
-            <path d="m12 5-5 5 5 5" />
-          </svg>
-        </button>
-        <button
-          type="button"
-          class="ensemble-play"
-          onClick={() => told !== null && player.toggle()}
-          aria-disabled={told === null}
-        >
-          <svg viewBox="0 0 20 20" aria-hidden="true">
-            <path d={isPlaying ? "M7.500 5v10M12.500 5v10" : "m7 4.500 8 5.500-8 5.500z"} />
-          </svg>
-          {isPlaying ? "Pause" : "Play"}
-        </button>
-        <button
-          type="button"
-          class="icon"
-          aria-label="Next step"
-          aria-disabled={told === null || index >= told.scenes.length - 1}
-          onClick={() => player.stepTo(index + 1)}
-        >
-          <svg viewBox="0 0 20 20" aria-hidden="true">
-            <path d="m8 5 5 5-5 5" />
-          </svg>
-        </button>
-        <StoryChoice player={player} titles={titles} />
-        <button type="button" aria-pressed={player.isLive.value} onClick={() => player.followLive()}>
-          <i class="ensemble-live" />
-          Live
-        </button>
-        {told !== null && <a href={hrefOf("ensemble", told.title.key.split("/"))}>Link</a>}
-      </div>
-    </div>
+      <StoryChoice player={player} titles={titles} />
+      {stepButton("Previous step", "m12 5-5 5 5 5", index - 1)}
+      <button
+        type="button"
+        class="ensemble-play"
+        onClick={() => told !== null && player.toggle()}
+        aria-disabled={told === null}
+      >
+        <Icon path={isPlaying ? "M7.5 5v10M12.5 5v10" : "m7 4.5 8 5.5-8 5.5z"} />
+        {isPlaying ? "Pause" : "Play"}
+      </button>
+      {stepButton("Next step", "m8 5 5 5-5 5", index + 1)}
+      <button
+        type="button"
+        title="Replay new writes and elections automatically"
+        aria-pressed={player.isLive.value}
+        onClick={() => player.followLive()}
+      >
+        Autoplay
+      </button>
+      {told !== null && <a href={hrefOf("ensemble", told.title.key.split("/"))}>Permalink</a>}
+    </header>
   );
 }
 
 /** The way through the story, with the real times. */
-function Steps({ player }: { readonly player: StoryPlayer }): JSX.Element {
+export function Steps({ player }: { readonly player: StoryPlayer }): JSX.Element {
   const index = player.index.value;
   const scenes = player.told.value?.scenes ?? [];
   return (
@@ -98,21 +89,9 @@ function MissedElection({ player, titles }: StoryControlsForm): JSX.Element | nu
   if (!isWaiting || told === undefined || election === undefined || election.at <= told.at) return null;
   return (
     <button type="button" class="primary" onClick={() => player.choose(election)}>
-      The members have voted. Watch the election
+      Replay new election
     </button>
   );
-}
-
-/** The stage is slow for the reader's sake. */
-function Reality({ story }: { readonly story: Story | null }): JSX.Element {
-  const ms = story?.scenes.findLast(({ afterMs }) => afterMs !== null)?.afterMs ?? null;
-  const text =
-    story?.isOpen === true
-      ? "It is not over yet."
-      : ms === null
-        ? "\u00a0"
-        : `Shown slowly. In reality it took ${shortMs(ms)}.`;
-  return <p class="ensemble-reality faint">{text}</p>;
 }
 
 /** The list of stories. It stands still while the reader is in it. */
@@ -123,7 +102,7 @@ function StoryChoice({ player, titles }: StoryControlsForm): JSX.Element {
   const all = told === undefined || shown.some(({ key }) => key === told.key) ? shown : [told, ...shown];
   return (
     <select
-      aria-label="Story"
+      aria-label="Event"
       value={told?.key ?? ""}
       onFocus={() => (held.value = titles.peek())}
       onBlur={() => (held.value = null)}
@@ -132,7 +111,7 @@ function StoryChoice({ player, titles }: StoryControlsForm): JSX.Element {
         if (title !== undefined) player.choose(title);
       }}
     >
-      {told === undefined && <option value="">what happens now</option>}
+      {told === undefined && <option value="">Select an event</option>}
       {all.toReversed().map(({ key, at, title }) => (
         <option key={key} value={key}>
           {clockTime(at)} {title}

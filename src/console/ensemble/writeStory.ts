@@ -1,6 +1,6 @@
 import type { Member, TxnEvent, TxnType } from "../../core/stats/feedForm.ts";
 import { nameText } from "../nameText.ts";
-import { inWords, quorumOf, votersOf, type Mark, type Scene, type Story } from "./scene.ts";
+import { quorumOf, votersOf, type Mark, type Scene, type Story } from "./scene.ts";
 
 /** What a client wants, as a sentence goes on after "asks member 1 to". */
 const wishes: Readonly<Record<TxnType, string>> = {
@@ -8,20 +8,20 @@ const wishes: Readonly<Record<TxnType, string>> = {
   createContainer: "create",
   createTTL: "create",
   delete: "delete",
-  setData: "change",
-  setACL: "change the rights of",
+  setData: "update",
+  setACL: "set the ACL of",
   check: "check",
-  multi: "change several znodes at once",
-  reconfig: "change who belongs to the ensemble",
-  createSession: "begin a session",
-  closeSession: "end its session",
-  error: "do what turns out to be impossible",
+  multi: "run a multi",
+  reconfig: "reconfigure the ensemble",
+  createSession: "create a session",
+  closeSession: "close its session",
+  error: "run an operation that fails",
   unknown: "write",
 };
 
 /** Returns a transaction in few words: `setData /a`. */
 export function txnTitle({ type, path }: Pick<TxnEvent, "type" | "path">): string {
-  if (type === "unknown") return "write without a majority";
+  if (type === "unknown") return "uncommitted write";
   return path === undefined ? type : `${type} ${nameText(path)}`;
 }
 
@@ -86,10 +86,6 @@ class WriteTeller {
     return this.#voters.length < 2;
   }
 
-  get #hasObservers(): boolean {
-    return this.#present.some((id) => !this.#voters.includes(id));
-  }
-
   get #others(): readonly number[] {
     return this.#present.filter((id) => id !== this.#leader);
   }
@@ -107,7 +103,7 @@ class WriteTeller {
     const { type, path } = this.#txn;
     const wish = type === "multi" || path === undefined ? wishes[type] : `${wishes[type]} ${nameText(path)}`;
     if (this.via === null) {
-      const sentence = `A client wants to ${wish}. Its request has reached the leader, member ${this.#leader}.`;
+      const sentence = `A client asks to ${wish}. The request reaches the leader, member ${this.#leader}.`;
       this.#add({ chapter: "Request", sentence });
       return;
     }
@@ -120,8 +116,8 @@ class WriteTeller {
     });
     if (isLeader) return;
     this.#add({
-      chapter: "To leader",
-      sentence: `Only the leader orders the writes, so member ${this.via} passes the request on to member ${this.#leader}.`,
+      chapter: "Forward",
+      sentence: `Only the leader orders writes, so member ${this.via} forwards the request to member ${this.#leader}.`,
       messages: [{ from: this.via, to: this.#leader, kind: "request", label: "REQUEST" }],
     });
   }
@@ -133,8 +129,8 @@ class WriteTeller {
     this.#add({
       chapter: "Proposal",
       sentence: this.#isAlone
-        ? `The write gets the next number, ${zxid}, and goes to the log.`
-        : `The leader gives it the next number, ${zxid}, and proposes it to all members${this.#hasObservers ? " that vote" : ""}.`,
+        ? `The server assigns zxid ${zxid} and appends the write to its log.`
+        : `The leader assigns zxid ${zxid} and proposes the write to its followers.`,
       messages: asked
         .filter((to) => to !== this.#leader)
         .map((to) => ({ from: this.#leader, to, kind: "proposal", label: "PROPOSAL" })),
@@ -145,7 +141,7 @@ class WriteTeller {
   /** Each ack up to the majority is a scene of its own. The others change nothing. */
   #acks(): void {
     if (this.#txn.steps.length === 0) {
-      const sentence = "A majority has it on disk. An observer does not hear who was first, nor when.";
+      const sentence = "A quorum has the write on disk. Observers do not see individual acks.";
       return this.#add({ chapter: "Ack", sentence, tally: this.#tally(quorumOf(this.#voters.length)) });
     }
     const acks = this.#txn.steps.filter(({ step, id }) => step === "ack" && this.#voters.includes(id));
@@ -162,22 +158,24 @@ class WriteTeller {
   }
 
   #tally(yes: number): Scene["tally"] {
-    return { yes, voters: this.#voters.length, what: "have it on disk" };
+    return { yes, voters: this.#voters.length, what: "acknowledged" };
   }
 
   #ackSentence(id: number, yes: number): string {
-    if (this.#isAlone) return "It is on disk. A lone server is a majority of one.";
+    if (this.#isAlone) return "The write is synced to disk. A standalone server needs no other acks.";
     const who =
-      id === this.#leader ? "The leader has it on disk" : `Member ${id} has it on disk and acknowledges it`;
-    const count = `${inWords(yes)} of ${inWords(this.#voters.length)}`;
-    return yes < quorumOf(this.#voters.length) ? `${who}: ${count}.` : `${who}: ${count}, a majority.`;
+      id === this.#leader
+        ? "The leader syncs the write to disk"
+        : `Member ${id} syncs the write to disk and acknowledges it`;
+    const count = `${yes} of ${this.#voters.length}`;
+    return yes < quorumOf(this.#voters.length) ? `${who}: ${count}.` : `${who}: ${count}, a quorum.`;
   }
 
   /** Another epoch has begun before the commit. */
   cutOff(): void {
     const sentence =
-      "Its leader lost its role before this was committed. The next leader keeps it if its log has it.";
-    this.#add({ chapter: "Silence", sentence });
+      "The leader stepped down before the commit. The write survives only if it is in the next leader's log.";
+    this.#add({ chapter: "No leader", sentence });
   }
 
   #end(): void {
@@ -188,8 +186,8 @@ class WriteTeller {
     this.#add({
       chapter: "Commit",
       sentence: this.#isAlone
-        ? "What is on disk is committed: from now on, everybody reads it."
-        : "A majority keeps it, so it cannot be lost. The leader tells all members to commit.",
+        ? "The write is committed and visible to all clients."
+        : "A quorum has the write on disk, so the leader commits it and notifies all members.",
       messages: this.#others.map((to) => {
         // An observer hears of a write when it is committed.
         const label = this.#voters.includes(to) ? "COMMIT" : "INFORM";
@@ -198,7 +196,7 @@ class WriteTeller {
       tally,
       afterMs: commit?.afterMs ?? null,
     });
-    const label = this.#txn.type === "error" ? "refused" : "done";
+    const label = this.#txn.type === "error" ? "error" : "ok";
     this.#add({
       chapter: "Reply",
       sentence: this.#replySentence(commit?.afterMs ?? 0),
@@ -207,11 +205,12 @@ class WriteTeller {
   }
 
   #replySentence(commitMs: number): string {
-    const who = this.via === null ? "Its own member" : this.#isAlone ? "The server" : `Member ${this.via}`;
+    const who =
+      this.via === null ? "The client's member" : this.#isAlone ? "The server" : `Member ${this.via}`;
     const late = this.#txn.steps.filter(
       ({ step, id, afterMs }) => step === "ack" && afterMs > commitMs && this.#voters.includes(id),
     );
-    const answer = `${who} tells the client ${this.#txn.type === "error" ? "why not" : "that it is done"}.`;
-    return late.length === 0 ? answer : `${answer} The slower disk of member ${late[0].id} held nobody up.`;
+    const answer = `${who} returns ${this.#txn.type === "error" ? "the error" : "the result"} to the client.`;
+    return late.length === 0 ? answer : `${answer} The commit did not wait for member ${late[0].id}.`;
   }
 }

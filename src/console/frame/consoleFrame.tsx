@@ -1,20 +1,21 @@
 import type { JSX } from "preact";
 import { useEffect } from "preact/hooks";
-import { WithoutStage } from "../breaking/breakButtons.tsx";
 import { EnsembleChoice, GatewayNote } from "../gateway/gatewayNote.tsx";
-import { isLeaderless, server, silentSince } from "../pageFeed.ts";
+import { OutageNote } from "../outage/outageNote.tsx";
+import { server } from "../pageFeed.ts";
 import { place } from "../pagePlace.ts";
 import { hrefOf, route } from "../pageRoute.ts";
+import { Icon, RoleBadge } from "../parts.tsx";
 import { gatewayViews, views, type View } from "../viewTable.ts";
-import { connection } from "../pageSession.ts";
-import { ConnectionNote } from "./connectionNote.tsx";
-import { GuestNote } from "./guestNote.tsx";
 import { LoginButton } from "./loginButton.tsx";
 import { ThemeButton } from "./themeButton.tsx";
 
+/** The stripes of a zebra. */
+const logo = "M3 3h14l-3.2 3.4H3zM11.6 8.3h-4L3.4 12.6h4.1zM6.2 14.5H17V17H3.8z";
+
 /** The page: a header with the server and the navigation, and the view that the address names. */
 export function ConsoleFrame(): JSX.Element {
-  const { gateway, breaking } = place.value;
+  const { gateway } = place.value;
   const all = gateway === undefined ? views : gatewayViews;
   const view = all.find(({ name }) => name === route.value.view) ?? all[0];
   return (
@@ -28,13 +29,9 @@ export function ConsoleFrame(): JSX.Element {
         </div>
       </header>
       {gateway !== undefined && <EnsembleChoice gateway={gateway} />}
-      {gateway === undefined ? <ConnectionNote /> : <GatewayNote />}
-      <GuestNote />
+      {gateway === undefined ? <OutageNote /> : <GatewayNote />}
       <main class="frame-main" key={view.name} tabIndex={view.name === "tree" ? undefined : 0}>
         <view.Body />
-        {breaking !== undefined && view.name === "ensemble" && server.value === null && (
-          <WithoutStage url={breaking} />
-        )}
       </main>
     </>
   );
@@ -45,25 +42,15 @@ function ServerName(): JSX.Element {
   const port = now?.clientPort ?? null;
   const { gateway, isReadOnly } = place.value;
   const name = gateway?.name ?? (port === null ? location.host : `${location.hostname}:${port}`);
-  const isLost = silentSince.value !== null || (connection.value.state === "lost" && !isLeaderless.value);
   useEffect(() => void (document.title = `${name} · Zabra`), [name]);
   return (
     <div class="frame-server">
-      <Mark />
+      <Icon path={logo} />
+      <b>Zabra</b>
       <h1>{name}</h1>
-      {isLost && <span class="badge bad">{gateway === undefined ? "no answer" : "no session"}</span>}
-      {now !== null && !isLost && <span class={`badge role-${now.role}`}>{now.role}</span>}
-      {isReadOnly && <span class="badge">changes nothing</span>}
+      {now !== null && <RoleBadge role={now.role} />}
+      {isReadOnly && <span class="badge">read-only console</span>}
     </div>
-  );
-}
-
-/** The stripes of a zebra. */
-function Mark(): JSX.Element {
-  return (
-    <svg class="frame-mark" viewBox="0 0 20 20" aria-hidden="true">
-      <path d="M3 3h14l-3.2 3.4H3zM11.6 8.3h-4L3.4 12.6h4.1zM6.2 14.5H17V17H3.8z" />
-    </svg>
   );
 }
 

@@ -26,11 +26,11 @@ export function LoginButton(): JSX.Element {
       {isOpen.value && (
         <DialogBox title="Log in" action="Log in" onSubmit={submit} onClose={() => (isOpen.value = false)}>
           <p>
-            Znodes may ask for a name and a password (the scheme digest). They stay in this page
-            {ensemble === undefined ? "" : `, and go to ${ensemble} alone`}.
+            Authenticate with the digest scheme. The credentials are kept only in this tab
+            {ensemble === undefined ? "" : ` and sent only to ${ensemble}`}.
           </p>
           <label>
-            Name
+            Username
             <input name="name" required autocomplete="username" />
           </label>
           <label>

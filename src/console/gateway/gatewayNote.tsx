@@ -3,39 +3,37 @@ import type { GatewayPlace } from "../../core/stats/placeForm.ts";
 import { place } from "../pagePlace.ts";
 import { hrefOf, route } from "../pageRoute.ts";
 import { connection } from "../pageSession.ts";
+import { StatusBar } from "../parts.tsx";
 import { clockTime } from "../timeWords.ts";
 import { survey, surveyFault } from "./pageSurvey.ts";
 import { surveySentence } from "./surveySentence.ts";
 
-/** Says what is wrong with the servers, or with the way to them. Nothing while all is well. */
+/** The status bar of `zabra console`. */
 export function GatewayNote(): JSX.Element {
-  const now = survey.value;
-  const fault = surveyFault.value;
-  const { state } = connection.value;
-  const isLed = now?.leaderlessAt === undefined;
-  const isWell =
-    now === null || (isLed && now.servers.every(({ role }) => role !== "gone" && role !== "looking"));
+  const [tone, title, text] = currentStatus();
   return (
-    <div class="frame-note" role="status">
-      {fault !== null && (
-        <p class="note bad">
-          No word from zabra console: {fault}.
-          {now !== null && ` What the page shows is from ${clockTime(now.at)}.`}
-        </p>
-      )}
-      {fault === null && !isWell && <p class={isLed ? "note warning" : "note bad"}>{surveySentence(now)}</p>}
-      {fault === null && isLed && (state === "lost" || state === "connecting") && (
-        <p class="note warning">
-          {now?.refusal === undefined
-            ? "Connecting to a server…"
-            : `No session: ${now.refusal}. Trying again.`}
-        </p>
-      )}
-      {state === "read-only" && (
-        <p class="note warning">The server is cut off from the others. Its znodes may be old.</p>
-      )}
-    </div>
+    <StatusBar tone={tone} title={title}>
+      {text}
+    </StatusBar>
   );
+}
+
+function currentStatus(): [tone: "good" | "neutral" | "warning" | "bad", title: string, text: string] {
+  const now = survey.value;
+  const { state } = connection.value;
+  if (surveyFault.value !== null) {
+    const stale = now === null ? "" : ` Showing data from ${clockTime(now.at)}.`;
+    return ["bad", "No connection.", `zabra console is not responding: ${surveyFault.value}.${stale}`];
+  }
+  if (now === null) return ["neutral", "Connecting…", "Waiting for the servers."];
+  const text = surveySentence(now);
+  if (state === "read-only") return ["warning", "Read-only.", `The server's data may be stale. ${text}`];
+  if (now.leaderlessAt !== undefined) return ["bad", "Unavailable.", text];
+  if (state !== "connected" && now.refusal !== undefined)
+    return ["warning", "No session.", `Retrying: ${now.refusal}. ${text}`];
+  if (now.servers.some(({ role }) => role === "gone" || role === "looking"))
+    return ["warning", "Degraded.", text];
+  return state === "connected" ? ["good", "Connected.", text] : ["neutral", "Connecting…", text];
 }
 
 /** Leads to the same view of each other ensemble. Each has a page of its own, so no login goes along. */
@@ -44,8 +42,8 @@ export function EnsembleChoice({ gateway }: { readonly gateway: GatewayPlace }):
   const { view } = route.value;
   const own = Number(location.pathname.split("/").at(-2));
   return (
-    <>
-      <nav class="frame-navigation gateway-choice" aria-label="Ensembles">
+    <div class="gateway-choice">
+      <nav class="frame-navigation" aria-label="Ensembles">
         {gateway.ensembles.map((name, i) => (
           <a key={i} href={`../${i + 1}/${hrefOf(view)}`} aria-current={i + 1 === own ? "true" : undefined}>
             {name}
@@ -53,10 +51,10 @@ export function EnsembleChoice({ gateway }: { readonly gateway: GatewayPlace }):
         ))}
       </nav>
       {!place.value.isReadOnly && (
-        <aside class="note gateway-target" aria-label="Target of changes">
-          Changes go to <b>{gateway.name}</b>
+        <aside aria-label="Write target">
+          Writes go to <b>{gateway.name}</b>
         </aside>
       )}
-    </>
+    </div>
   );
 }

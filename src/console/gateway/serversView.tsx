@@ -3,90 +3,81 @@ import type { JSX } from "preact";
 import { surveyWords, type Survey, type WordAnswer } from "../../core/stats/surveyForm.ts";
 import { errorText } from "../../core/thrown.ts";
 import { place, readJson } from "../pagePlace.ts";
+import { RoleBadge, Table } from "../parts.tsx";
 import { clockTime } from "../timeWords.ts";
 import { survey } from "./pageSurvey.ts";
-import { surveySentence } from "./surveySentence.ts";
 
 /** Heads of the table, and the names of their lines in the answer to `srvr`. */
 const columns = [
-  ["Last transaction", "Zxid"],
+  ["Last zxid", "Zxid"],
   ["Znodes", "Node count"],
   ["Connections", "Connections"],
-  ["Waiting requests", "Outstanding"],
-  ["Latency in ms: min/avg/max", "Latency min/avg/max"],
+  ["Outstanding", "Outstanding"],
+  ["Latency min/avg/max (ms)", "Latency min/avg/max"],
   ["Version", "Zookeeper version"],
 ] as const;
 
-/** Stands for the views that only a server of Zabra can fill. */
+const leftOut =
+  "Transactions, elections, sessions, watches, charts and configuration are only available in a Zabra server's own console (zabra.console=true).";
+
+/** Replaces the views that need a Zabra server's feed. */
 export function LeftOut(): JSX.Element {
-  return (
-    <p class="note">
-      Transactions, elections, sessions, watchers, charts and the configuration are left out: only a Zabra
-      server tells them, on its own console (zabra.console=true).
-    </p>
-  );
+  return <p class="panel gate">{leftOut}</p>;
 }
 
-/** The servers of the ensemble, by what any ZooKeeper tells. */
+/** The servers of the ensemble, from the four-letter commands that any ZooKeeper supports. */
 export function ServersView(): JSX.Element | null {
   const now = survey.value;
   if (now === null) return null;
   const logins = place.value.gateway?.logins ?? [];
   return (
     <div class="page gateway-servers">
-      <p>
-        At {clockTime(now.at)}: {surveySentence(now)}
-        {logins.length > 0 && ` The command line logs this page in: ${logins.join(", ")}.`}
-      </p>
-      <ServerTable servers={now.servers} />
+      <div class="panel">
+        <header>
+          <h2>Servers</h2>
+          <span class="faint">As of {clockTime(now.at)}</span>
+        </header>
+        <ServerTable servers={now.servers} />
+        <footer>
+          {logins.length > 0 && <p>{`Credentials from the command line: ${logins.join(", ")}.`}</p>}
+          {leftOut}
+        </footer>
+      </div>
       {now.members.length > 0 && (
-        <section aria-label="Members">
-          <h2>Members, as last read in /zookeeper/config</h2>
+        <section class="panel" aria-label="Members">
+          <header>
+            <h2>Members in /zookeeper/config</h2>
+          </header>
           <pre>{now.members.join("\n")}</pre>
         </section>
       )}
       <WordForm addresses={now.servers.map(({ address }) => address)} />
-      <LeftOut />
     </div>
   );
 }
 
 function ServerTable({ servers }: Pick<Survey, "servers">): JSX.Element {
   return (
-    <div class="scrolled" role="group" aria-label="Servers" tabIndex={0}>
-      <table aria-label="Ensemble">
-        <thead>
-          <tr>
-            {["Server", "Role", ...columns.map(([head]) => head)].map((head) => (
-              <th key={head} scope="col">
-                {head}
-              </th>
-            ))}
-          </tr>
-        </thead>
-        <tbody>
-          {servers.map(({ address, id, role, silence, facts }, i) => (
-            <tr key={i}>
-              <th scope="row">
-                {address}
-                {id !== undefined && ` (member ${id})`}
-              </th>
-              <td>
-                <span class={`badge role-${role}`}>{role}</span>
-              </td>
-              {facts["Mode"] === undefined ? (
-                <td colSpan={columns.length}>
-                  {silence?.why ??
-                    (role === "looking" ? "it serves no clients, and tells no more" : "it refuses srvr")}
-                </td>
-              ) : (
-                columns.map(([head, name]) => <td key={head}>{facts[name]?.split(/[-,]/)[0] ?? "–"}</td>)
-              )}
-            </tr>
-          ))}
-        </tbody>
-      </table>
-    </div>
+    <Table label="Ensemble" heads={["Server", "Role", ...columns.map(([head]) => head)]}>
+      {servers.map(({ address, id, role, silence, facts }, i) => (
+        <tr key={i}>
+          <th scope="row">
+            {address}
+            {id !== undefined && ` (member ${id})`}
+          </th>
+          <td>
+            <RoleBadge role={role} />
+          </td>
+          {facts["Mode"] === undefined ? (
+            <td colSpan={columns.length}>
+              {silence?.why ?? (role === "looking" ? "not serving requests" : "srvr is not allowed")}
+            </td>
+          ) : (
+            columns.map(([head, name]) => <td key={head}>{facts[name]?.split(/[-,]/)[0] ?? "–"}</td>)
+          )}
+        </tr>
+      ))}
+    </Table>
   );
 }
 
@@ -102,7 +93,7 @@ function WordForm({ addresses }: { readonly addresses: readonly string[] }): JSX
       (found) => found.text,
       errorText,
     );
-    answer.value = `${asked.word} of ${asked.server} at ${clockTime(Date.now())}\n\n${text}`;
+    answer.value = `${asked.word} on ${asked.server} at ${clockTime(Date.now())}\n\n${text}`;
   };
   const choice = (label: string, name: string, values: readonly string[]): JSX.Element => (
     <label>
@@ -115,13 +106,16 @@ function WordForm({ addresses }: { readonly addresses: readonly string[] }): JSX
     </label>
   );
   return (
-    <section aria-label="Four-letter words">
-      <form class="tools" onSubmit={(event) => void submit(event)}>
+    <form class="panel" aria-label="Four-letter commands" onSubmit={(event) => void submit(event)}>
+      <header>
+        <h2>Four-letter commands</h2>
         {choice("Server", "server", addresses)}
-        {choice("Word", "word", surveyWords)}
-        <button type="submit">Ask</button>
-      </form>
+        {choice("Command", "word", surveyWords)}
+        <button type="submit" class="primary">
+          Run
+        </button>
+      </header>
       {answer.value !== "" && <pre>{answer.value}</pre>}
-    </section>
+    </form>
   );
 }

@@ -13,18 +13,17 @@ export function surveySentence({ servers, voters, needed, leaderlessAt }: Survey
     (voters ?? 0) - servers.filter((each) => !each.isObserver && each.role !== "observer").length;
   return [
     leaderlessAt !== undefined &&
-      `${answering === 0 ? "No answer" : `No leader${unasked > 0 ? " in sight" : ""}`} since ${clockTime(leaderlessAt)} or earlier.`,
-    `${answering} of ${counted(servers.length, "server")} ${answering === 1 || servers.length === 1 ? "answers" : "answer"}.`,
+      `No reachable ${answering === 0 ? "server" : "leader"} since ${clockTime(leaderlessAt)} or earlier.`,
+    `${answering} of ${counted(servers.length, "server")} reachable.`,
     leaderlessAt !== undefined &&
       needed !== undefined &&
-      `A majority needs ${needed} of ${voters} voting members.`,
-    leaderlessAt === undefined &&
-      looking > 0 &&
-      `${looking} of them ${looking === 1 ? "serves" : "serve"} no clients.`,
+      `A quorum needs ${needed} of ${voters} voting members.`,
+    leaderlessAt === undefined && looking > 0 && `${looking} not serving requests.`,
     ...silent.map(
-      ({ address, silence }) => `${address} has been silent since ${clockTime(silence?.at ?? 0)} or earlier.`,
+      ({ address, silence }) =>
+        `No response from ${address} since ${clockTime(silence?.at ?? 0)} or earlier.`,
     ),
-    unasked > 0 && `${counted(unasked, "other member")} cannot be asked: name all on the command line.`,
+    unasked > 0 && `${counted(unasked, "other member")} not checked: list all servers on the command line.`,
   ]
     .filter((part) => part !== false)
     .join(" ");

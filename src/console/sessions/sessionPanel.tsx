@@ -1,10 +1,11 @@
 import type { JSX } from "preact";
 import { useLayoutEffect, useRef } from "preact/hooks";
-import { clockTime, numberText, shortMs } from "../timeWords.ts";
+import { clockTime, formatStale, numberText, shortMs } from "../timeWords.ts";
 import type { SessionAnswer, SessionMoment } from "../../core/stats/feedForm.ts";
 import { nameText } from "../nameText.ts";
 import { ownFeed } from "../pageFeed.ts";
 import { hrefOf, hrefOfZnode } from "../pageRoute.ts";
+import { Icon } from "../parts.tsx";
 import { useAnswers } from "../useAnswer.ts";
 import { stateText } from "./sessionTable.tsx";
 
@@ -27,21 +28,14 @@ export function SessionPanel({ id }: { readonly id: string }): JSX.Element {
   const panel = useRef<HTMLElement>(null);
   useLayoutEffect(() => () => leave(panel.current, id), []);
   return (
-    <aside ref={panel} class="sessions-panel" aria-label={`Session ${id}`}>
+    <aside ref={panel} class="panel sessions-panel" aria-label={`Session ${id}`}>
       <header>
         <h2 class="mono">{id}</h2>
-        <a href={hrefOf("sessions")} class="sessions-close" aria-label="Close">
-          <svg viewBox="0 0 20 20" aria-hidden="true">
-            <path d="m5 5 10 10M15 5 5 15" />
-          </svg>
+        <a href={hrefOf("sessions")} aria-label="Close">
+          <Icon path="m5 5 10 10M15 5 5 15" />
         </a>
       </header>
-      {error !== null && (
-        <p class="note warning">
-          {error}
-          {answer !== null && `; this is from ${clockTime(at)}`}
-        </p>
-      )}
+      {error !== null && <p class="note warning">{formatStale(error, answer === null ? null : at)}</p>}
       {answer !== null && (
         <SessionFacts
           answer={{ ...answer, ephemeralPaths: own?.answer?.ephemeralPaths ?? answer.ephemeralPaths }}
@@ -95,9 +89,9 @@ function SessionFacts({
           {stateText(via !== undefined && session.state === "connected" ? { state: "away", via } : session)}
         </dd>
         <dt>Client</dt>
-        <dd>{session.address ?? "not known here"}</dd>
+        <dd>{session.address ?? "unknown"}</dd>
         <dt>Timeout</dt>
-        <dd>{session.timeoutMs === 0 ? "not known here" : shortMs(session.timeoutMs)}</dd>
+        <dd>{session.timeoutMs === 0 ? "unknown" : shortMs(session.timeoutMs)}</dd>
         <dt>Ephemerals</dt>
         <dd>
           {session.ephemerals === 0 && "none"}
@@ -110,7 +104,7 @@ function SessionFacts({
         </dd>
       </dl>
       <h3>Timeline</h3>
-      {session.state === "away" && <p class="faint">What its client does elsewhere is not known here.</p>}
+      {session.state === "away" && <p class="faint">Activity on other members may be missing.</p>}
       <ol class="sessions-moments" aria-label="Timeline">
         {timeline.toReversed().map((moment, i) => (
           <Moment key={timeline.length - i} moment={moment} />
@@ -118,7 +112,7 @@ function SessionFacts({
       </ol>
       {!timeline.some(({ event }) => event === "created") && (
         <p class="faint">
-          What happened before {clockTime(notedSince)} is not known, because no console was open.
+          Events before {clockTime(notedSince)} were not recorded, because no console was open.
         </p>
       )}
     </>
@@ -127,15 +121,15 @@ function SessionFacts({
 
 /** What happened, as a reader says it, and how it looks. */
 const momentWords: Readonly<Record<SessionMoment["event"], readonly [text: string, tone: string]>> = {
-  created: ["session begins", ""],
+  created: ["session created", ""],
   connected: ["connected", "good"],
   disconnected: ["disconnected", "warning"],
-  silent: ["silent", "warning"],
-  heard: ["heard again", "good"],
+  silent: ["unresponsive", "warning"],
+  heard: ["responsive again", "good"],
   moved: ["moved to another member", ""],
   watchSet: ["watch set", "watch"],
   watchFired: ["watch fired", "watch"],
-  closed: ["closed by its client", ""],
+  closed: ["session closed", ""],
   expired: ["expired", "bad"],
 };
 

@@ -171,6 +171,7 @@ export function sorted(
  * connected to another member.
  */
 export function stateText({ state, via }: Pick<SessionRow, "state" | "via">): string {
-  if (state !== "away" || server.value?.members.length === 1) return state;
-  return via === undefined ? "not here" : `on member ${via}`;
+  if (state !== "away") return state;
+  if (server.value?.members.length === 1) return "disconnected";
+  return via === undefined ? "not on this member" : `on member ${via}`;
 }

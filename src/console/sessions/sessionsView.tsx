@@ -1,11 +1,12 @@
 import { useSignal } from "@preact/signals";
 import type { JSX } from "preact";
 import { useEffect, useMemo } from "preact/hooks";
-import { clockTime, numberText, counted } from "../timeWords.ts";
+import { formatStale, numberText, counted } from "../timeWords.ts";
 import { feeds, type FedMember } from "../leaderFeed.ts";
 import { Unasked } from "../memberNotes.tsx";
 import { ownFeed } from "../pageFeed.ts";
 import { route } from "../pageRoute.ts";
+import { FilterField } from "../parts.tsx";
 import { SessionPanel } from "./sessionPanel.tsx";
 import { SessionTable, sessionColumns, sorted } from "./sessionTable.tsx";
 import { found, SessionReader, sessionsMax, withOthers, type SessionList } from "./sessionList.ts";
@@ -19,38 +20,36 @@ export function SessionsView(): JSX.Element {
   const own = members.find(({ feed }) => feed === ownFeed);
   const lists = members.map(({ feed, list, error }) => (feed === ownFeed || error === null ? list : null));
   const list = useMemo(() => {
-    if (own === undefined || own.list === null) return null;
-    const here = found(own.list, text);
+    // If the page's own member is down, the other members still report their sessions.
+    const base = own?.list ?? lists.find((each) => each !== null) ?? null;
+    if (base === null) return null;
+    const here = base === own?.list ? found(base, text) : { rows: [], matching: 0 };
     const others = lists.map(
-      (each, i) => [members[i].id, each === null || each === own.list ? [] : found(each, text).rows] as const,
+      (each, i) =>
+        [members[i].id, each === null || each === own?.list ? [] : found(each, text).rows] as const,
     );
     const rows = sorted(withOthers(here.rows, others), order.value.column, order.value.isDescending);
     const matching = Math.max(here.matching, rows.length);
     return {
-      ...own.list,
+      ...base,
       rows: rows.slice(0, sessionsMax),
       matching,
-      total: Math.max(matching, own.list.total),
+      total: Math.max(matching, base.total),
     };
   }, [text, order.value, ...lists]);
   const chosen = route.value.parts[0];
   return (
-    <div class="sessions">
-      <div class="sessions-list">
-        <div class="tools">
-          <input
-            type="search"
-            aria-label="Filter"
-            placeholder="Session or address"
-            value={filter.value}
-            onInput={({ currentTarget }) => (filter.value = currentTarget.value)}
-          />
-          <p class="tools-note" role="status">
-            {noteOf(list, own?.error ?? null)}
-          </p>
-        </div>
-        <Unasked members={members} />
+    <div class="page full">
+      <div class="panel">
+        <header>
+          <h2>Sessions</h2>
+          <FilterField text={filter} hint="session or address" />
+        </header>
         <SessionTable rows={list?.rows ?? []} order={order} chosen={chosen} />
+        <footer>
+          <p role="status">{noteOf(list, own?.error ?? null)}</p>
+          <Unasked members={members} />
+        </footer>
       </div>
       {chosen !== undefined && <SessionPanel key={chosen} id={chosen} />}
     </div>
@@ -84,14 +83,14 @@ function useLists(text: string): readonly Listed[] {
 }
 
 function noteOf(list: SessionList | null, error: string | null): string {
-  if (list === null) return error ?? "Reading …";
-  return error === null ? howMany(list) : `${error}; these are the sessions of ${clockTime(list.at)}`;
+  if (error !== null) return formatStale(error, list?.at ?? null);
+  return list === null ? "Loading…" : howMany(list);
 }
 
 function howMany({ matching, total }: { readonly matching: number; readonly total: number }): string {
   const all = counted(total, "session");
   const found = matching === total ? all : `${numberText(matching)} of ${all}`;
   return matching > sessionsMax
-    ? `${found}, the first ${numberText(sessionsMax)} are shown: use the filter`
+    ? `${found}. Showing the first ${numberText(sessionsMax)}; filter to find others.`
     : found;
 }

@@ -2,11 +2,11 @@ import type { Happening } from "../happenings.ts";
 
 /** What a reader can choose to see. */
 export const happeningKinds = {
-  all: "everything",
-  writes: "writes",
-  sessions: "sessions that begin or end",
-  refused: "refused writes",
-  votes: "votes and roles",
+  all: "All events",
+  writes: "Writes",
+  sessions: "Session events",
+  refused: "Failed writes",
+  votes: "Elections",
 } as const;
 
 export type HappeningKind = keyof typeof happeningKinds;

@@ -29,14 +29,12 @@ export function HappeningRow({ event }: { readonly event: Happening }): JSX.Elem
         />
       );
     case "counted":
-      return (
-        <NoteRow at={event.at} text={`${numberText(event.txns)} more transactions, only counted`} hasLog />
-      );
+      return <NoteRow at={event.at} text={`${numberText(event.txns)} transactions not sampled`} hasLog />;
     case "gap":
       return (
         <NoteRow
           at={event.at}
-          text={`This page heard nothing since ${clockTime(event.since)}, so writes of that time may be missing here`}
+          text={`Disconnected since ${clockTime(event.since)}; writes from that period may be missing`}
           hasLog
         />
       );
@@ -44,7 +42,7 @@ export function HappeningRow({ event }: { readonly event: Happening }): JSX.Elem
       return (
         <NoteRow
           at={event.at}
-          text={`${numberText(event.events)} events left out, because this page was too slow`}
+          text={`${numberText(event.events)} events dropped because this page fell behind`}
         />
       );
   }
@@ -89,15 +87,15 @@ function ElectionRow({ at, kind, zxid, href, text }: ElectionRowForm): JSX.Eleme
 }
 
 function voteText({ from, for: candidate, state }: VoteEvent): string {
-  if (candidate === null) return `member ${from} votes for nobody yet`;
+  if (candidate === null) return `member ${from} has not voted yet`;
   return state === "looking"
     ? `member ${from} votes for member ${candidate}`
-    : `member ${from} says that member ${candidate} leads`;
+    : `member ${from} reports member ${candidate} as leader`;
 }
 
 function whatOf({ type, path, parts, below, session }: TxnEvent): string {
-  if (below !== undefined) return `below ${nameText(below)}`;
-  if (type === "unknown") return "not committed, as far as this server has heard";
+  if (below !== undefined) return `under ${nameText(below)}`;
+  if (type === "unknown") return "no commit seen by this server";
   const names = path === undefined ? parts?.map((part) => nameOf(part)) : [nameText(path)];
   return names?.join(", ") ?? `session ${session}`;
 }
@@ -106,7 +104,7 @@ function nameOf({ type, path }: Pick<TxnEvent, "type" | "path">): string {
   return path === undefined ? type : nameText(path);
 }
 
-const kindWords: Readonly<Partial<Record<TxnType, string>>> = { error: "refused", unknown: "proposed" };
+const kindWords: Readonly<Partial<Record<TxnType, string>>> = { error: "failed", unknown: "proposed" };
 
 function TxnRow({ txn }: { readonly txn: TxnEvent }): JSX.Element {
   const { at, zxid, type, steps } = txn;
@@ -118,19 +116,19 @@ function TxnRow({ txn }: { readonly txn: TxnEvent }): JSX.Element {
       <span class={type === "error" ? "transactions-kind refused" : "transactions-kind"}>
         {kindWords[type] ?? type}
       </span>
-      <a href={hrefOf("ensemble", [zxid])} title="Show how it passed">
+      <a href={hrefOf("ensemble", [zxid])} title="Replay this write">
         <code>{zxid}</code>
       </a>
       <span class="transactions-what">{whatOf(txn)}</span>
       <span class="transactions-steps">
         {steps.map(({ step, id, afterMs }) => (
-          <span key={`${step} ${id}`} class={`transactions-step ${step}`} title={`after ${shortMs(afterMs)}`}>
+          <span key={`${step} ${id}`} class={`badge ${step}`} title={`after ${shortMs(afterMs)}`}>
             {step}
             {step === "ack" && ` ${id}`}
           </span>
         ))}
         {steps.length === 0 && (
-          <span class="faint">{txn.isLogged ? "from the log on disk" : "an observer knows no times"}</span>
+          <span class="faint">{txn.isLogged ? "from the transaction log" : "no timing on an observer"}</span>
         )}
         <span class="transactions-time">{commit === undefined ? "–" : shortMs(commit.afterMs)}</span>
       </span>

@@ -11,6 +11,7 @@ import { MomentField } from "../momentField.tsx";
 import { happenings, ownFeed } from "../pageFeed.ts";
 import { go, hrefOf, route } from "../pageRoute.ts";
 import { login } from "../pageSession.ts";
+import { FilterField } from "../parts.tsx";
 import { useAnswer } from "../useAnswer.ts";
 import { happeningKinds, matches, type HappeningKind } from "./happeningFilter.ts";
 import { HappeningRow } from "./happeningRow.tsx";
@@ -21,6 +22,7 @@ const rowsMax = 200;
 /** Above this rate, a screen reader would never end. */
 const readableWritesPerSecond = 2;
 
+type Rows = readonly Happening[];
 type Place = ReturnType<typeof placeOf>;
 
 /**
@@ -30,7 +32,7 @@ type Place = ReturnType<typeof placeOf>;
 export function TransactionsView(): JSX.Element {
   const text = useSignal("");
   const kind = useSignal<HappeningKind>("all");
-  const held = useSignal<readonly Happening[] | null>(null);
+  const held = useSignal<Rows | null>(null);
   const { parts } = route.value;
   const place = useMemo(() => placeOf(parts), [parts]);
   // Another reader may not know all of it.
@@ -44,43 +46,55 @@ export function TransactionsView(): JSX.Element {
   const rows = all.filter((event) => matches(event, kind.value, text.value.trim())).slice(-rowsMax);
   const hidden = all.reduce((sum, event) => sum + (event.kind === "counted" ? event.txns : 0), 0);
   return (
-    <div class="transactions">
-      <div class="tools">
-        <FilterFields text={text} kind={kind} />
-        <MomentField at={place?.at ?? null} onChoose={(next) => go("transactions", next)} />
-        <Steps rows={place === null ? all.slice(-rowsMax) : earlier} place={place} />
-        {place === null && (
-          <button
-            type="button"
-            aria-pressed={held.value !== null}
-            onClick={() => (held.value = held.value === null ? all : null)}
-          >
-            Pause
-          </button>
-        )}
-        <p class="tools-note">{hidden > 0 && `${numberText(hidden)} more were only counted`}</p>
-      </div>
-      <div
-        class="transactions-log"
-        role="log"
-        aria-label="Transactions"
-        aria-live={isBusy() || place !== null ? "off" : "polite"}
-        tabIndex={0}
-      >
-        <div>
-          <Restarts after={all[0]?.at ?? place?.at ?? Infinity} />
-          {rows.length === 0 && answer !== null && (
-            <p class="transactions-empty">{emptyText(all.length, place)}</p>
-          )}
-          {rows.map((event) => (
-            <HappeningRow key={keyOf(event)} event={event} />
+    <div class="page full">
+      <div class="panel">
+        <header>
+          <h2>Transactions</h2>
+          <FilterFields text={text} kind={kind} />
+          <MomentField at={place?.at ?? null} onChoose={(next) => go("transactions", next)} />
+          <Steps rows={place === null ? all.slice(-rowsMax) : earlier} place={place} />
+          {place === null && <PauseButton held={held} rows={all} />}
+        </header>
+        <div class="transactions-row transactions-head" aria-hidden="true">
+          {["Time", "Type", "Zxid", "Details", "Replication and commit latency"].map((head) => (
+            <span key={head}>{head}</span>
           ))}
-          {error !== null && <p class="note warning">{`Earlier transactions are missing: ${error}.`}</p>}
+        </div>
+        <div
+          class="transactions-log"
+          role="log"
+          aria-label="Transactions"
+          aria-live={isBusy() || place !== null ? "off" : "polite"}
+          tabIndex={0}
+        >
+          <div>
+            {rows.length === 0 && answer !== null && (
+              <p class="transactions-empty">{emptyText(all.length, place)}</p>
+            )}
+            {rows.map((event) => (
+              <HappeningRow key={keyOf(event)} event={event} />
+            ))}
+          </div>
+        </div>
+        <footer>
+          {hidden > 0 && <p>{`${numberText(hidden)} transactions were not sampled.`}</p>}
+          {error !== null && <p>{`Earlier transactions are unavailable: ${error}.`}</p>}
           {answer !== null && <LogNote answer={answer} place={place} />}
           <Unasked />
-        </div>
+          <Restarts after={all[0]?.at ?? place?.at ?? Infinity} />
+        </footer>
       </div>
     </div>
+  );
+}
+
+/** Freezes the list at its current rows. */
+function PauseButton({ held, rows }: { held: Signal<Rows | null>; rows: Rows }): JSX.Element {
+  const isPaused = held.value !== null;
+  return (
+    <button type="button" aria-pressed={isPaused} onClick={() => (held.value = isPaused ? null : rows)}>
+      Pause
+    </button>
   );
 }
 
@@ -90,7 +104,7 @@ function isBusy(): boolean {
 }
 
 /** Joins earlier transactions with the roles of all members, the own member's votes, and what happens now. */
-function rowsOf(earlier: readonly Happening[], place: Place, withAllVotes: boolean): readonly Happening[] {
+function rowsOf(earlier: Rows, place: Place, withAllVotes: boolean): Rows {
   const isFull = earlier.length >= pageSize;
   const from = place?.after !== undefined || isFull ? (earlier[0]?.at ?? Infinity) : 0;
   const isNewest = place === null || (place.after !== undefined && !isFull);
@@ -121,7 +135,7 @@ function rowsOf(earlier: readonly Happening[], place: Place, withAllVotes: boole
 }
 
 /** Leads to the transactions before and after some rows. */
-function Steps({ rows, place }: { readonly rows: readonly Happening[]; readonly place: Place }): JSX.Element {
+function Steps({ rows, place }: { readonly rows: Rows; readonly place: Place }): JSX.Element {
   const zxids = rows.flatMap((event) => (event.kind === "txn" ? event.zxid : []));
   const before = zxids.length > 0 ? formatHex(BigInt(zxids[0]) - 1n) : (place?.after ?? "0x0");
   const after = zxids.at(-1) ?? place?.after ?? place?.until ?? "0x0";
@@ -131,7 +145,7 @@ function Steps({ rows, place }: { readonly rows: readonly Happening[]; readonly 
       {place !== null && <a href={hrefOf("transactions", ["after", after])}>Later</a>}
       {place !== null && <a href={hrefOf("transactions")}>Now</a>}
       {place?.at !== undefined && (
-        <a href={hrefOf("charts", ["all", "5m", new Date(place.at).toISOString()])}>Charts then</a>
+        <a href={hrefOf("charts", ["all", "5m", new Date(place.at).toISOString()])}>Charts at this time</a>
       )}
     </>
   );
@@ -144,9 +158,9 @@ function LogNote({
   readonly answer: TransactionsAnswer;
   readonly place: Place;
 }): JSX.Element | null {
-  if (!answer.knowsAcls) return <p class="note">This member shows paths once it has had a leader.</p>;
+  if (!answer.knowsAcls) return <p>Paths are hidden until this member has joined a leader.</p>;
   if (answer.hasLog || (place === null && answer.txns.length === 0)) return null;
-  return <p class="note">This server has no log on disk. Of earlier transactions it keeps a sample.</p>;
+  return <p>This server has no transaction log, so earlier transactions are only a sample.</p>;
 }
 
 interface FilterFieldsForm {
@@ -157,15 +171,9 @@ interface FilterFieldsForm {
 function FilterFields({ text, kind }: FilterFieldsForm): JSX.Element {
   return (
     <>
-      <input
-        type="search"
-        aria-label="Filter"
-        placeholder="Path, session or zxid"
-        value={text.value}
-        onInput={({ currentTarget }) => (text.value = currentTarget.value)}
-      />
+      <FilterField text={text} hint="path, session or zxid" />
       <select
-        aria-label="Kind"
+        aria-label="Event type"
         value={kind.value}
         onChange={({ currentTarget: { value } }) => {
           for (const name of kindNames) if (name === value) kind.value = name;
@@ -184,10 +192,9 @@ function FilterFields({ text, kind }: FilterFieldsForm): JSX.Element {
 const kindNames = Object.keys(happeningKinds).filter((name): name is HappeningKind => name in happeningKinds);
 
 function emptyText(total: number, place: Place): string {
-  if (total > 0) return "None of these matches the filter. Earlier ones may.";
-  if (place === null)
-    return "Nothing has been written yet. Change a znode, and its transaction appears here.";
-  return `The log of this member has no ${place.after === undefined ? "earlier" : "later"} transaction.`;
+  if (total > 0) return "No matches on this page. Select Earlier to search older transactions.";
+  if (place === null) return "No transactions yet. Change a znode to see one here.";
+  return `No ${place.after === undefined ? "earlier" : "later"} transactions in this member's log.`;
 }
 
 const keys = new WeakMap<Happening, number>();

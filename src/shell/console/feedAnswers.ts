@@ -61,14 +61,14 @@ export function answerTo(question: AskSessions | AskSession | AskWatchers, sourc
       const id = parseHex(question.id);
       const found = id === null ? null : oneSession(id, source);
       return found === null
-        ? { answer, error: `there is no session ${question.id} here` }
+        ? { answer, error: `session ${question.id} was not found on this server` }
         : { answer, ...found };
     }
     case "watchers":
       if (!source.mayRead(question.path))
         return {
           answer,
-          error: "the console's session may not find and read this znode, or it is not there",
+          error: "this znode does not exist, or the console's session may not read it",
         };
       return { answer, path: question.path, ...watchersOf(question.path, source) };
   }

@@ -88,7 +88,7 @@ export class FeedPage {
           { err: error },
           `a console's message could not be answered: ${errorText(error)}`,
         );
-        web.close(failed, "the server could not answer");
+        web.close(failed, "internal server error");
       });
     });
     // The socket closes by itself.
@@ -106,7 +106,8 @@ export class FeedPage {
     }
     if (!this.#isKnown) return this.#web.close(refused, "name the session first");
     // Answers cannot be left out, as events are.
-    if (this.#web.bufferedAmount > unreadBytesMax) return this.#web.close(tryLater, "the page does not read");
+    if (this.#web.bufferedAmount > unreadBytesMax)
+      return this.#web.close(tryLater, "the page is not reading messages");
     if ("login" in message) return this.#logIn(message.login);
     const error = this.#refusalOf(message);
     if (error !== null) return this.#send({ answer: message.ask, error });
@@ -144,12 +145,12 @@ export class FeedPage {
 
   #refusalOf({ what }: Ask): string | null {
     if (this.#login === "needed" && what !== "watchers" && what !== "figures")
-      return "log in at the AdminServer first";
+      return "log in to the AdminServer first";
     const isTooMany =
       ++this.#questions > questionsMax ||
       (what === "figures" && this.#hasGotFigures) ||
       (what === "transactions" && this.#readings >= readingsMax);
-    return isTooMany ? "that were too many questions; ask again" : null;
+    return isTooMany ? "too many requests; try again" : null;
   }
 
   async #earlier(question: AskTransactions): Promise<Answer> {
@@ -164,7 +165,7 @@ export class FeedPage {
       }
       return { answer: question.ask, txns, hasLog: past.hasLog, knowsAcls: recorder.znodes !== null };
     } catch (error) {
-      return { answer: question.ask, error: `the log on disk cannot be read: ${errorText(error)}` };
+      return { answer: question.ask, error: `cannot read the transaction log: ${errorText(error)}` };
     } finally {
       this.#readings--;
     }
@@ -179,7 +180,7 @@ export class FeedPage {
       return { answer, figures: recorder.hour.figures(steadyMs()) };
     }
     if (question.what === "configuration") return { answer, settings: settingsOf(source.config) };
-    if (core === null) return { answer, error: "this server looks for a leader; ask again" };
+    if (core === null) return { answer, error: "this server has no leader; try again" };
     source.clock.enter();
     this.#renewIds();
     return answerTo(question, {

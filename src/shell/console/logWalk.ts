@@ -132,6 +132,6 @@ export class LogWalk {
   }
 
   #damage(offset: number): Error {
-    return new Error(`${this.#name} has a damaged record at offset ${offset}; zabra doctor tells more`);
+    return new Error(`${this.#name} has a corrupt record at offset ${offset}; run zabra doctor for details`);
   }
 }

@@ -72,7 +72,7 @@ export class SessionBook implements SessionTap {
   }
 
   expired(sessionId: bigint): void {
-    const why = "nothing was heard from it for its whole timeout";
+    const why = "no heartbeat within the session timeout";
     this.#add(sessionId, { at: wallMs(), event: "expired", why });
   }
 

@@ -21,14 +21,14 @@ export function askWord(open: ClientWorld["open"], server: ServerAddress, word: 
       // An alert of TLS is no answer.
       if (answer[0] === 0x15) reject(new Error(foreignProtocol(answer)));
       else if (bytes === 0) reject(reason);
-      else resolve(`${answer.toString()}${isWhole ? "" : `\n(the rest is left out: ${reason.message})`}`);
+      else resolve(`${answer.toString()}${isWhole ? "" : `\n(truncated: ${reason.message})`}`);
     };
-    const timer = setTimeout(() => end(new Error(`no answer within ${answerMsMax / 1000} s`)), answerMsMax);
+    const timer = setTimeout(() => end(new Error(`no response within ${answerMsMax / 1000} s`)), answerMsMax);
     const link = open(server, {
       onBytes(chunk) {
         chunks.push(chunk);
         bytes += chunk.length;
-        if (bytes > answerBytesMax) end(new Error(`it is longer than ${answerBytesMax} bytes`));
+        if (bytes > answerBytesMax) end(new Error(`the response exceeds ${answerBytesMax} bytes`));
       },
       onFrame: () => undefined,
       onClosed: (reason) => end(reason, true),

@@ -7,18 +7,18 @@ const timeoutMsDefault = 10_000;
 
 export const consoleHelp = `Usage: zabra console [<ensemble>...] [options]
 
-Shows ensembles in the browser, Apache's too, without a change there. An ensemble is
-host:port[,host:port...][/path]: commas stand within one, and spaces between two.
+Serves a web console for Zabra or Apache ZooKeeper ensembles. The servers need no changes.
+An ensemble is host:port[,host:port...][/path]. Separate ensembles with spaces.
 
   zabra console zk1:2181,zk2:2181
   zabra console a1:2181,a2:2181 b1:2281/app --for b1:2281/app --tls --auth-file logins
 
-It listens on 127.0.0.1 and prints its address. Whoever has that address has your logins.
+The console listens on 127.0.0.1 and prints its URL. Anyone with that URL can use your credentials.
 
 Options:
-  --port <number>         where it listens; any free port by default
-  --read                  refuse all changes; --read-only does so, too
-  --for <ensemble>        the options after it hold for this ensemble alone; others hold for all
+  --port <number>         port to listen on; a free port by default
+  --read                  reject all writes; --read-only also implies this
+  --for <ensemble>        apply the following options to this ensemble only
 ${connectionHelp.replace(String(emptyForm().timeoutMs), String(timeoutMsDefault))}
 `;
 

@@ -73,13 +73,13 @@ export class GatewayPort {
     const [, secret = "", number, file, ...more] = path.split("/");
     if (!isSecret(secret, this.#secret))
       throw new ZabraError(
-        "the secret in this address is missing or wrong",
-        "open the address that zabra console has printed at its last start",
+        "the secret in this URL is missing or wrong",
+        "open the URL that zabra console printed when it last started",
         forbidden,
       );
     const ensemble = this.#ensembles.find((_, index) => String(index + 1) === number);
     if (ensemble === undefined || file === undefined || more.length > 0)
-      throw new ZabraError("there is nothing here", `open /${secret}/1/`, { code: "NOT_FOUND" });
+      throw new ZabraError("not found", `open /${secret}/1/`, { code: "NOT_FOUND" });
     return { ensemble, file, query: new URLSearchParams(query) };
   }
 
@@ -91,7 +91,7 @@ export class GatewayPort {
     if (pageFileNames.includes(name)) return sendPageFile({ request, response }, name, []);
     if (name === "servers.json") return sendPageJson(response, await ensemble.look());
     if (name === "word.json") return sendPageJson(response, await wordOf(ensemble, query));
-    if (name !== "place.json") return sendText(response, 404, "there is nothing here");
+    if (name !== "place.json") return sendText(response, 404, "not found");
     const gateway = { ...ensemble.place, ensembles: this.#ensembles.map((each) => each.name) };
     sendPageJson(response, { isReadOnly: this.#onlyReads, gateway } satisfies PagePlace);
   }
@@ -100,7 +100,7 @@ export class GatewayPort {
     socket.on("error", () => undefined);
     try {
       const { ensemble, file } = this.#admit(request);
-      if (file !== "zk") return refuseWebSocket(socket, 404, "there is nothing here");
+      if (file !== "zk") return refuseWebSocket(socket, 404, "not found");
       this.#sessions.handleUpgrade(
         request,
         socket,
@@ -116,8 +116,8 @@ export class GatewayPort {
 async function wordOf({ survey }: ShownEnsemble, query: URLSearchParams): Promise<WordAnswer> {
   const word = surveyWords.find((each) => each === query.get("word"));
   if (word === undefined)
-    throw new ZabraError("this word is not asked", `write one of ${surveyWords.join(", ")}`);
+    throw new ZabraError("this four-letter command is not supported", `use one of ${surveyWords.join(", ")}`);
   const text = await survey.word(query.get("server") ?? "", word);
-  if (text === null) throw new ZabraError("this server is none of the ensemble");
+  if (text === null) throw new ZabraError("this server is not in the ensemble");
   return { text };
 }

@@ -45,7 +45,8 @@ async function checkAll(ensembles: readonly ShownEnsemble[]): Promise<void> {
   const absences = (await Promise.all(ensembles.map((each) => each.check()))).filter((each) => each !== null);
   if (absences.length === ensembles.length && !absences.some(({ answers }) => answers))
     throw new ZabraError(absences.map(({ why }) => why).join(". "), "", { code: "FAILED" });
-  for (const { why } of absences) say(`${why}. The page shows how its servers are, and tries again`);
+  for (const { why } of absences)
+    say(`${why}. The console shows the state of the servers and keeps retrying`);
 }
 
 function say(text: string): void {

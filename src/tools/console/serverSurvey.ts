@@ -102,12 +102,12 @@ function readSrvr(text: string): Pick<SurveyedServer, "role" | "facts"> {
   );
   const mode: string | undefined = facts["Mode"];
   if (mode === undefined)
-    throw new Error(`it is no ZooKeeper: it begins with ${JSON.stringify(text.slice(0, 20))}`);
+    throw new Error(`not a ZooKeeper server: the response begins with ${JSON.stringify(text.slice(0, 20))}`);
   return { role: [...servingRoles, "read-only" as const].find((role) => role === mode) ?? "unknown", facts };
 }
 
 function silenceOf(error: unknown): string {
   const text = errorText(error);
   // With several addresses of one name, Node's error has no text.
-  return text === "" || text.includes("ECONNREFUSED") ? "nothing listens there" : text;
+  return text === "" || text.includes("ECONNREFUSED") ? "connection refused" : text;
 }

@@ -74,7 +74,7 @@ export class SessionRelay {
       }
     }
     this.#target.tried(reasons.join("; "));
-    this.#web.close(tryLater, "no server lets the page in");
+    this.#web.close(tryLater, "no server accepted the session");
   }
 
   /** The client library opens the connection and logs in. Then the page takes its place. */

@@ -78,7 +78,7 @@ export class ShownEnsemble implements RelayTarget {
       scheme === "digest" && String(text).includes(":") ? `digest:${String(text).split(":")[0]}` : scheme,
     );
     if (sasl !== undefined) logins.push(`sasl:${sasl.username}`);
-    if (typeof kerberos === "object") logins.push(`sasl:${kerberos.principal ?? "the tickets of kinit"}`);
+    if (typeof kerberos === "object") logins.push(`sasl:${kerberos.principal ?? "Kerberos ticket cache"}`);
     return { name: this.name, chroot: this.#parts.chroot, session: this.#session, logins };
   }
 
@@ -100,7 +100,7 @@ export class ShownEnsemble implements RelayTarget {
       const { servers, leaderlessAt } = await this.survey.look();
       const answering = servers.filter(({ role }) => role !== "gone").length;
       if (answering === 0 || leaderlessAt === undefined) return { why, answers: answering > 0 };
-      const count = `servers that answer: ${answering} of ${servers.length}`;
+      const count = `reachable servers: ${answering} of ${servers.length}`;
       return { why: `${this.name}: there is no session without a leader; ${count}`, answers: true };
     }
   }
@@ -109,15 +109,15 @@ export class ShownEnsemble implements RelayTarget {
   #refusalOf(error: unknown): string {
     if (!(error instanceof SessionClosedRequireAuthError)) return errorText(error);
     const { logins } = this.place;
-    if (logins.length === 0) return "the servers want a login; give one by SASL or --auth";
-    return `the servers want a login, and do not take that of ${logins.join(", ")}`;
+    if (logins.length === 0) return "the servers require authentication; use SASL or --auth";
+    return `the servers rejected the credentials of ${logins.join(", ")}`;
   }
 
   /** Opens a session, reads /zookeeper/config, and closes it after `use`. */
   async #visit(use?: (zk: ZooKeeper) => Promise<void>): Promise<void> {
     const zk = await connect(this.name, { ...this.#options, sessionTimeoutMs: lookMs, oneRound: true });
     // A read would wait for as long as an outage lasts.
-    const lost = new ConnectionLossError("", "no server lets the client in: the session was lost");
+    const lost = new ConnectionLossError("", "the session was lost");
     const late = setTimeout(() => sessionOf(zk).abandon(lost), lookMs);
     try {
       this.#readMs = steadyMs();

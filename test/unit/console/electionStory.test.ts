@@ -31,21 +31,21 @@ describe("The story of an election", () => {
       role(1, "follower", 2),
     ];
     expect(told(events)).to.deep.equal([
-      "Member 3, the leader, is silent. Without a leader nobody can write, so the others vote.",
+      "Member 1 loses contact with the leader, member 3, and starts an election.",
       "Members 1 and 2 first vote for themselves.",
-      "Member 1 changes its vote to member 2: both have all transactions up to 0x100000007, and then the higher number wins.",
-      "Members 1 and 2 vote for member 2. Two of three are a majority: it is elected.",
-      "Member 2 leads epoch 2. The others copy what they lack, and clients can write again.",
+      "Member 1 changes its vote to member 2: both are at zxid 0x100000007, so the higher server ID wins.",
+      "Members 1 and 2 vote for member 2. 2 of 3 is a quorum, so it is elected.",
+      "Member 2 leads epoch 2. Followers synchronize with it, and writes resume.",
     ]);
   });
 
   it("says why a vote changes: the epoch, then the transactions, then the number", () => {
     const later = { epoch: 2, zxid: "0x200000001" };
     expect(told([vote(2, 2), vote(2, 1, later)])[2]).to.equal(
-      "Member 2 changes its vote to member 1: it comes from a later epoch, 2 instead of 1.",
+      "Member 2 changes its vote to member 1: it has a higher epoch (2 versus 1).",
     );
     expect(told([vote(2, 2), vote(2, 1, { zxid: "0x100000008" })])[2]).to.equal(
-      "Member 2 changes its vote to member 1: it has more transactions, up to 0x100000008.",
+      "Member 2 changes its vote to member 1: it has a higher zxid (0x100000008).",
     );
   });
 
@@ -60,9 +60,9 @@ describe("The story of an election", () => {
   it("has members that follow a leader already", () => {
     const events = [vote(1, 1), vote(2, 3, { state: "follower" }), vote(3, 3, { state: "leader" })];
     expect(told(events, null).slice(0, 3)).to.deep.equal([
-      "Nobody leads. Without a leader nobody can write, so the members vote.",
-      "Member 1 votes for itself, and member 2 follows member 3 already, and member 3 leads already.",
-      "Members 2 and 3 vote for member 3. Two of three are a majority: it is elected.",
+      "Member 1 has no leader and starts an election.",
+      "Member 1 votes for itself, and member 2 already follows member 3, and member 3 is already the leader.",
+      "Members 2 and 3 vote for member 3. 2 of 3 is a quorum, so it is elected.",
     ]);
   });
 
@@ -71,7 +71,7 @@ describe("The story of an election", () => {
     expect(told([...early, vote(3, 3), vote(3, 2)], null)).to.have.length(4);
     const sentences = told([...early, vote(3, 3), vote(2, 3), vote(1, 3), role(1, "follower", 2)], null);
     expect(sentences.at(-2)).to.equal(
-      "Members 2 and 3 vote for member 3. Two of three are a majority: it is elected.",
+      "Members 2 and 3 vote for member 3. 2 of 3 is a quorum, so it is elected.",
     );
     expect(sentences.at(-1)).to.match(/^Member 3 leads epoch 2/);
   });

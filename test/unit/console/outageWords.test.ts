@@ -1,74 +1,98 @@
 import { expect } from "chai";
+import { describeServer, type Status } from "../../../src/console/outage/outageWords.ts";
 import { clockTime } from "../../../src/console/timeWords.ts";
-import { missingWords, searchWords } from "../../../src/console/outage/outageWords.ts";
+import type { LeaderSearch, Member, ServerEvent } from "../../../src/core/stats/feedForm.ts";
 
 const now = Date.now();
-const seconds = (count: number): number => count * 1000;
+const ago = (ms: number): string => clockTime(now - ms);
 
-describe("The words for an outage", () => {
-  it("say how many answer, how many are needed, and who has been silent since when", () => {
-    const silent = [2, 3].map((id) => ({ id, forMs: seconds(44) }));
-    const search = { forMs: seconds(40), voters: 3, needed: 2, isQuorum: false, silent };
-    expect(searchWords(search, now)).to.deep.equal({
-      lasting: "No leader for 40 seconds.",
-      rest: `1 of 3 members answers: a majority needs 2, so nobody can write. Members 2 and 3 have been silent since ${clockTime(now - seconds(44))}.`,
+/** The status on the page of member 1, where the members have these roles. */
+function statusOf(roles: Member["role"][], more: Partial<ServerEvent> = {}): Status {
+  const members = roles.map((role, i) => ({ id: i + 1, address: "", role }));
+  return describeServer({ id: 1, at: now, members, concerns: [], ...more });
+}
+
+const silent = [2, 3].map((id) => ({ id, forMs: 44_000 }));
+const search: LeaderSearch = { forMs: 40_000, voters: 3, needed: 2, isQuorum: false, silent };
+
+describe("The status bar", () => {
+  it("does not claim an outage of the ensemble on a member that may only be partitioned", () => {
+    expect(statusOf(["looking", "gone", "gone"], { search })).to.deep.equal({
+      tone: "bad",
+      title: "No leader for 40 seconds.",
+      text: `Member 1 reaches 1 of 3 members; a quorum needs 2, so it cannot accept writes. No contact with members 2 and 3 since ${ago(44_000)}. They may still have a quorum.`,
     });
   });
 
-  it("do not take the start of a member for the begin of the outage", () => {
-    const search = {
-      forMs: seconds(8),
-      voters: 2,
-      needed: 2,
-      isQuorum: false,
-      silent: [{ id: 2, forMs: seconds(8) }],
-    };
-    const words = searchWords(search, now, false, now - seconds(8));
-    expect(words?.lasting).to.equal("No leader for at least 8 seconds.");
-    expect(words?.rest).to.match(/silent since [^.]+ or longer\.$/);
+  it("does not suggest another quorum if the other members report that they have none", () => {
+    expect(statusOf(["looking", "looking", "gone"], { search }).text).not.to.contain("may still have");
   });
 
-  it("name a member that answers and has no vote", () => {
-    const search = {
-      forMs: seconds(40),
-      voters: 3,
-      needed: 2,
-      isQuorum: false,
-      silent: [],
-      withoutData: [1, 2],
-    };
-    expect(searchWords(search, now)?.rest).to.match(
-      /nobody can write. Member 1 has no vote: .* Member 2 has no/,
-    );
+  it("reports a partition if the page reaches a leader that its member cannot reach", () => {
+    expect(statusOf(["looking", "follower", "leader"], { search })).to.include({
+      title: "Partitioned for 40 seconds.",
+      text: "Member 1 cannot reach the leader, member 3, and cannot accept writes.",
+    });
   });
 
-  it("name members apart that went at other times, and no number that groups and weights hide", () => {
-    const silent = [
-      { id: 1, forMs: seconds(600) },
-      { id: 4, forMs: seconds(20) },
+  it("does not report a partition on the last report of a leader that has just crashed", () => {
+    const { title } = statusOf(["looking", "gone", "leader"], { search: { ...search, forMs: 2000 } });
+    expect(title).to.equal("No leader for 2 seconds.");
+  });
+
+  it("does not take the start of a member for the start of the outage", () => {
+    const { title, text } = statusOf(["looking", "gone", "gone"], { search, keptSince: now - 40_000 });
+    expect(title).to.equal("No leader for at least 40 seconds.");
+    expect(text).to.contain(`since ${ago(44_000)} or earlier.`);
+  });
+
+  it("names reachable members that cannot vote", () => {
+    const { text } = statusOf(["looking"], { search: { ...search, silent: [], withoutData: [1, 2] } });
+    expect(text).to.match(/cannot accept writes. Member 1 cannot vote: .* Member 2 cannot vote/);
+  });
+
+  it("lists members separately that were lost at different times, and gives no quorum size for groups", () => {
+    const lost = [
+      { id: 2, forMs: 600_000 },
+      { id: 4, forMs: 20_000 },
     ];
-    const rest = searchWords({ forMs: seconds(20), voters: 5, isQuorum: false, silent }, now)?.rest;
-    expect(rest).to.equal(
-      `3 of 5 members answer: too few for a majority, so nobody can write. Member 1 has been silent since ${clockTime(now - seconds(600))}. Member 4 has been silent since ${clockTime(now - seconds(20))}.`,
+    const grouped = { forMs: 20_000, voters: 5, isQuorum: false, silent: lost };
+    expect(statusOf(["looking"], { search: grouped }).text).to.equal(
+      `Member 1 reaches 3 of 5 members; that is not a quorum, so it cannot accept writes. No contact with member 2 since ${ago(600_000)}, member 4 since ${ago(20_000)}.`,
     );
   });
 
-  it("name a member that the leader misses, but count nothing that only the leader could know", () => {
-    const leader = { id: 1, address: "", role: "leader" } as const;
-    const gone = { id: 3, address: "", role: "gone", silentMs: seconds(9) } as const;
-    expect(missingWords([leader, { id: 2, address: "", role: "follower" }, gone], now)).to.equal(
-      `2 of 3 members answer the leader. Member 3 has been silent since ${clockTime(now - seconds(9))}.`,
-    );
-    expect(missingWords([leader, { id: 2, address: "", role: "unknown" }, gone], now)).to.equal(null);
-    expect(missingWords([leader], now)).to.equal(null);
+  it("names a member that the leader has lost", () => {
+    const members: Member[] = [
+      { id: 1, address: "", role: "leader" },
+      { id: 2, address: "", role: "follower" },
+      { id: 3, address: "", role: "gone", silentMs: 9000 },
+    ];
+    expect(statusOf([], { members })).to.deep.equal({
+      tone: "warning",
+      title: "Degraded.",
+      text: `2 of 3 members are in the ensemble. No contact with member 3 since ${ago(9000)}.`,
+    });
   });
 
-  it("say nothing of an election that is as short as most", () => {
-    const search = { voters: 3, needed: 2, isQuorum: true, silent: [] };
-    expect(searchWords({ ...search, forMs: 300 }, now)).to.equal(null);
-    expect(searchWords({ ...search, forMs: seconds(5) }, now)?.rest).to.equal(
-      "3 of 3 members answer: they are electing one.",
+  it("counts an unknown member as neither up nor down", () => {
+    expect(statusOf(["follower", "unknown", "leader"])).to.include({ tone: "good", title: "Serving." });
+    expect(statusOf(["leader", "unknown", "gone"]).text).to.equal("Member 3 has not joined.");
+    expect(statusOf(["follower", "follower", "leader"]).title).to.equal("Healthy.");
+  });
+
+  it("shows a server's health concerns", () => {
+    const status = statusOf(["standalone"], { concerns: ["memory is full"] });
+    expect(status).to.include({ tone: "warning", text: "Memory is full." });
+  });
+
+  it("reports an election as an outage only if it is slow", () => {
+    const election = { ...search, isQuorum: true, silent: [] };
+    const roles: Member["role"][] = ["looking", "looking", "looking"];
+    expect(statusOf(roles, { search: { ...election, forMs: 300 } }).tone).to.equal("neutral");
+    expect(statusOf(roles, { search: election }).text).to.equal(
+      "Member 1 reaches 3 of 3 members; an election is in progress.",
     );
-    expect(searchWords({ ...search, forMs: seconds(5) }, now, true)?.rest).to.match(/^3 of 3 voting members/);
+    expect(statusOf([...roles, "observer"], { search: election }).text).to.contain("3 of 3 voting members");
   });
 });

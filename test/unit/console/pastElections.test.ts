@@ -1,11 +1,16 @@
 import { expect } from "chai";
-import { electionsOf, linkedElection, listedElections } from "../../../src/console/ensemble/pastElections.ts";
+import {
+  electionsOf,
+  leaderChanges,
+  linkedElection,
+  listedElections,
+} from "../../../src/console/ensemble/pastElections.ts";
 import type { Happening } from "../../../src/console/happenings.ts";
 
-function role(id: number, at: number, leader?: number): Happening {
+function role(id: number, at: number, leader?: number, epoch = 1): Happening {
   const part =
     leader === undefined ? ({ role: "looking" } as const) : ({ role: "follower", leader } as const);
-  return { kind: "role", at, id, epoch: 1, heardMs: 1, members: [], ...part };
+  return { kind: "role", at, id, epoch, heardMs: 1, members: [], ...part };
 }
 
 describe("Earlier elections", () => {
@@ -34,6 +39,11 @@ describe("Earlier elections", () => {
       "1 200000",
       "2 120000",
     ]);
+  });
+
+  it("count as a leader change once per epoch, not when a member rejoins", () => {
+    const elections = [1, 1, 2].flatMap((epoch, i) => [role(1, i * 9000), role(1, i * 9000 + 200, 2, epoch)]);
+    expect(leaderChanges(electionsOf(elections, 1, 0)).map(({ at }) => at)).to.deep.equal([0, 18_000]);
   });
 
   it("are found by a link, at another member if the named one does not tell them", () => {

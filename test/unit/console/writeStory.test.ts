@@ -36,13 +36,13 @@ describe("The story of a write", () => {
   it("goes from the client to its member, to the leader, to a majority of disks, and back", () => {
     const { scenes, client, zxid } = writeStory(txn, three, 1);
     expect(sentences(scenes)).to.deep.equal([
-      "A client asks member 1 to change /config/db.",
-      "Only the leader orders the writes, so member 1 passes the request on to member 3.",
-      "The leader gives it the next number, 0x100000005, and proposes it to all members.",
-      "The leader has it on disk: one of three.",
-      "Member 1 has it on disk and acknowledges it: two of three, a majority.",
-      "A majority keeps it, so it cannot be lost. The leader tells all members to commit.",
-      "Member 1 tells the client that it is done. The slower disk of member 2 held nobody up.",
+      "A client asks member 1 to update /config/db.",
+      "Only the leader orders writes, so member 1 forwards the request to member 3.",
+      "The leader assigns zxid 0x100000005 and proposes the write to its followers.",
+      "The leader syncs the write to disk: 1 of 3.",
+      "Member 1 syncs the write to disk and acknowledges it: 2 of 3, a quorum.",
+      "A quorum has the write on disk, so the leader commits it and notifies all members.",
+      "Member 1 returns the result to the client. The commit did not wait for member 2.",
     ]);
     expect(scenes[2].messages.map(({ from, to, label }) => [from, to, label])).to.deep.equal([
       [3, 1, "PROPOSAL"],
@@ -96,14 +96,14 @@ describe("The story of a write", () => {
 
   it("needs no request to the leader if the client speaks to the leader", () => {
     const { scenes } = writeStory(txn, three, 3);
-    expect(scenes.map(({ chapter }) => chapter)).not.to.include("To leader");
-    expect(scenes[0].sentence).to.equal("A client asks member 3, the leader, to change /config/db.");
+    expect(scenes.map(({ chapter }) => chapter)).not.to.include("Forward");
+    expect(scenes[0].sentence).to.equal("A client asks member 3, the leader, to update /config/db.");
   });
 
   it("does not guess which member the client speaks to", () => {
     const { scenes, client } = writeStory(txn, three, null);
     expect(scenes[0].sentence).to.equal(
-      "A client wants to change /config/db. Its request has reached the leader, member 3.",
+      "A client asks to update /config/db. The request reaches the leader, member 3.",
     );
     expect(scenes.at(-1)?.messages).to.deep.equal([]);
     expect(client).to.equal(null);
@@ -118,13 +118,13 @@ describe("The story of a write", () => {
 
   it("tells only what has happened while the majority is missing", () => {
     const { scenes, isOpen } = writeStory({ ...txn, steps: txn.steps.slice(0, 2) }, three, 1);
-    expect(scenes.at(-1)?.sentence).to.equal("The leader has it on disk: one of three.");
+    expect(scenes.at(-1)?.sentence).to.equal("The leader syncs the write to disk: 1 of 3.");
     expect(isOpen).to.equal(true);
   });
 
   it("does not wait for a write of an earlier epoch", () => {
     const { scenes, isOpen } = writeStory({ ...txn, steps: txn.steps.slice(0, 2) }, three, 1, 2);
-    expect(scenes.at(-1)?.sentence).to.match(/^Its leader lost its role before this was committed\./);
+    expect(scenes.at(-1)?.sentence).to.match(/^The leader stepped down before the commit\./);
     expect(isOpen).to.equal(false);
   });
 
@@ -132,16 +132,16 @@ describe("The story of a write", () => {
     const steps = txn.steps.filter(({ id }) => id === 3).map((step) => ({ ...step, id: 0 }));
     const { scenes } = writeStory({ ...txn, steps }, [member(0, "standalone")], null);
     expect(sentences(scenes)).to.deep.equal([
-      "A client asks the server to change /config/db.",
-      "The write gets the next number, 0x100000005, and goes to the log.",
-      "It is on disk. A lone server is a majority of one.",
-      "What is on disk is committed: from now on, everybody reads it.",
-      "The server tells the client that it is done.",
+      "A client asks the server to update /config/db.",
+      "The server assigns zxid 0x100000005 and appends the write to its log.",
+      "The write is synced to disk. A standalone server needs no other acks.",
+      "The write is committed and visible to all clients.",
+      "The server returns the result to the client.",
     ]);
   });
 
   it("makes characters visible that would change how a path looks", () => {
     const { scenes } = writeStory({ ...txn, path: "/a\u202eb" }, three, 1);
-    expect(scenes[0].sentence).to.equal("A client asks member 1 to change /a\\u202eb.");
+    expect(scenes[0].sentence).to.equal("A client asks member 1 to update /a\\u202eb.");
   });
 });

@@ -86,7 +86,7 @@ describe("Pages of the log on disk", () => {
     expect(await zxids({})).to.deep.equal([1]);
     await write(1, [recordOf(1), recordOf(2).fill(7, 60), recordOf(3)]);
     expect(await read({}).catch(String)).to.contain(
-      `log.1 has a damaged record at offset ${16 + recordOf(1).length}`,
+      `log.1 has a corrupt record at offset ${16 + recordOf(1).length}`,
     );
   });
 });
