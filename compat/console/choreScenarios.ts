@@ -191,7 +191,7 @@ export const choreScenarios: readonly Scenario[] = [
       await fitsEveryReader(page, "a refused import");
       await choose(page, gzipSync(other));
       await push(page, "Import");
-      await says(page, "Import complete.");
+      await says(page, "Imported the file.");
       equal(await tool(stage, "export", "--path", "/in"), other);
       await choose(page, Buffer.from('\ufeff{"path":"/out","data":"mine"}\r\n'));
       await says(page, "Will update the data of 1 znode");
@@ -248,7 +248,7 @@ export const choreScenarios: readonly Scenario[] = [
           .waitFor();
         await push(page, "Select");
         const names = () => page.getByRole("main").getByRole("button").allInnerTexts();
-        const wanted = "Export selected…,Clear selection,Search…,Export…,Select";
+        const wanted = "Export selected…,Clear selection,Search…,Export…,Deselect";
         await until(names, (now) => now.join() === wanted);
         const web = await connect(`${server.url.replace("http", "ws")}zk`);
         await rejects(web.set("/wall", "other"), NotReadOnlyError);

@@ -6,8 +6,8 @@ interface DialogProps {
   readonly title: string;
   /** The label of the submit button. */
   readonly action: string;
-  /** The dialog closes when this resolves, or shows the error. Canceling aborts `signal`. */
-  readonly onSubmit: (form: FormData, signal: AbortSignal, submission: Submission) => Promise<void>;
+  /** The dialog closes when this resolves, or shows the error. */
+  readonly onSubmit: (form: FormData, submission: Submission) => Promise<void>;
   /** Called however the dialog closes, even if it is unmounted. */
   readonly onClose: () => void;
   /** Called after a successful submit, once the focus is restored. */
@@ -30,8 +30,8 @@ export function DialogBox({ title, action, onSubmit, onClose, onDone, children }
   }, []);
   const submit = (event: TargetedSubmitEvent<HTMLFormElement>): void => {
     event.preventDefault();
-    void submission.run(async (signal) => {
-      await onSubmit(new FormData(event.currentTarget), signal, submission);
+    void submission.run(async () => {
+      await onSubmit(new FormData(event.currentTarget), submission);
       box.current?.close();
       onDone?.();
     });

@@ -28,16 +28,21 @@ export class Submission {
   #abort = new AbortController();
   #isWriting = false;
 
-  async run(job: (signal: AbortSignal) => Promise<void>): Promise<void> {
+  /** Aborts when the user cancels. */
+  get signal(): AbortSignal {
+    return this.#abort.signal;
+  }
+
+  async run(job: () => Promise<void>): Promise<void> {
     if (this.isBusy.value) return;
     this.#abort = new AbortController();
     this.isBusy.value = true;
     this.isUnknown.value = false;
     this.error.value = "";
     try {
-      await job(this.#abort.signal);
+      await job();
     } catch (error) {
-      this.isUnknown.value = this.#isWriting && (this.#abort.signal.aborted || isUnanswered(error));
+      this.isUnknown.value = this.#isWriting && (this.signal.aborted || isUnanswered(error));
       if (!this.isUnknown.value) this.error.value = errorText(error);
     }
     this.isBusy.value = this.#isWriting = false;
@@ -47,7 +52,7 @@ export class Submission {
   async connect(): Promise<ZooKeeper> {
     const session = zk.value;
     if (session === null) throw new Error("Not connected to the server");
-    await session.sync({ signal: this.#abort.signal });
+    await session.sync({ signal: this.signal });
     return session;
   }
 
@@ -59,7 +64,7 @@ export class Submission {
 
   /** Sends nothing more. Returns false if a write is in flight: the form must stay open to report that. */
   cancel(): boolean {
-    this.#abort.abort();
+    this.#abort.abort(new Error("Canceled"));
     return !this.#isWriting;
   }
 }

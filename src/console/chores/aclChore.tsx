@@ -1,6 +1,7 @@
 import { Perms } from "../../../protocol/flags.ts";
 import type { ACL } from "../../../protocol/records/client.ts";
 import type { AclEntry } from "../../client/browser/browserClient.ts";
+import { base64 } from "../../core/auth/hashFunctions.ts";
 import { aclEntryIn, aclEntryText } from "../../core/changes/lineForm.ts";
 import type { Change } from "../../core/changes/treeChanges.ts";
 import { isSameAcl, type Znode } from "../../core/changes/znodeWalk.ts";
@@ -8,11 +9,10 @@ import { nameText } from "../nameText.ts";
 import { login } from "../pageSession.ts";
 import { counted } from "../timeWords.ts";
 import { Tick, type Chore } from "./choreDialog.tsx";
-import { listPaths, truncate, type Line } from "./choreWords.ts";
+import { listPaths, resultLines, truncate, type Line } from "./choreWords.ts";
 import { hasAuthEntry, lostAccess } from "./lostAccess.ts";
 import { isFixed } from "./marks.ts";
 import { readZnodes } from "./readZnodes.ts";
-import { pageCodec } from "./transferChores.tsx";
 import type { Work } from "./work.ts";
 import { planChanges } from "./writeSteps.ts";
 
@@ -41,15 +41,11 @@ export function aclChore(path: string, shown: readonly AclEntry[]): Chore {
       const acl = aclIn(String(form.get("acl")), before);
       const scan = (now: Work) => scanAcls(now, path, acl, form.has("below"));
       const { read, different, closed } = await scan(work);
-      const lines = listPaths("Will skip # (and any children) that you cannot read", closed, "warning");
+      const lines = listPaths("Will skip # that you cannot read, and any children", closed, "warning");
       const current = read.at(path)?.acl ?? acl;
-      const items = current.map((entry) => nameText(aclEntryText(entry)));
-      if (current.map(aclEntryText).join("\n") !== before && !isSameAcl(current, acl))
-        lines.push({
-          text: "The ACL changed after you opened this form. It is now:",
-          items,
-          tone: "warning",
-        });
+      const entries = current.map(aclEntryText);
+      if (entries.join("\n") !== before && !isSameAcl(current, acl))
+        lines.push({ text: "The ACL has just changed to:", items: entries.map(nameText), tone: "warning" });
       if (different.size === 0) return { lines: [...lines, { text: "Nothing to change." }] };
       const changes = Array.from(different, ([each, { aversion }]): Change => {
         return { kind: "acl", path: each, acl, version: aversion };
@@ -63,39 +59,26 @@ export function aclChore(path: string, shown: readonly AclEntry[]): Chore {
         async finish(now) {
           const after = await scan(now);
           // The server replaces `auth` entries, so only the version shows that they were written.
-          const missed = [...after.different].filter(
-            ([each, { aversion }]) => !hasAuthEntry(acl) || different.get(each)?.aversion !== aversion - 1,
-          );
-          const gaps = [
-            ...listPaths(
-              missedWarning,
-              missed.map(([each]) => each),
-              "bad",
-            ),
-            ...listPaths(
-              "Could not verify # (and any children) that you cannot read",
-              after.closed,
-              "warning",
-            ),
-          ];
-          const text = `Changed ${counted(changes.length, "ACL")}.`;
-          return [{ text, tone: gaps.length === 0 ? "good" : undefined }, ...gaps];
+          const missed = [...after.different]
+            .filter(
+              ([each, { aversion }]) => !hasAuthEntry(acl) || different.get(each)?.aversion !== aversion - 1,
+            )
+            .map(([each]) => each);
+          return resultLines(`Changed ${counted(changes.length, "ACL")}.`, [
+            ...listPaths("The new ACL is missing on #, created or changed after the preview.", missed, "bad"),
+            ...listPaths("Could not verify # that you cannot read", after.closed, "warning"),
+          ]);
         },
       };
     },
   };
 }
 
-const missedWarning = "The new ACL is missing on #, created or changed after the preview. Preview again.";
-
 /** Reads the ACLs, and finds the znodes whose ACL differs from `acl`. */
 async function scanAcls(work: Work, root: string, acl: readonly ACL[], isRecursive: boolean) {
   const closed: string[] = [];
-  const read = await readZnodes(work, [root], {
-    depth: "acl",
-    closed,
-    names: () => (isRecursive ? null : []),
-  });
+  const names = () => (isRecursive ? null : []);
+  const read = await readZnodes(work, [root], { depth: "acl", closed, names });
   // A recursive change of the root skips the reserved znodes.
   const isSkipped = (path: string): boolean => root === "/" && path !== root && isFixed(path);
   const different = [...read.all].filter(([path, znode]) => !isSameAcl(znode.acl, acl) && !isSkipped(path));
@@ -146,5 +129,5 @@ async function ownDigest(): Promise<string | null> {
   if (login.value === null || !isSecureContext) return null;
   const { name, password } = login.value;
   const hash = await crypto.subtle.digest("SHA-1", new TextEncoder().encode(`${name}:${password}`));
-  return `${name}:${pageCodec.toBase64(new Uint8Array(hash))}`;
+  return `${name}:${base64(new Uint8Array(hash))}`;
 }

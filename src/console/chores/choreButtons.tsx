@@ -24,53 +24,38 @@ export function AclButton({ path, acl }: { path: string; acl: readonly AclEntry[
   return place.value.isReadOnly || isOwn(path) ? null : button("Access", () => aclChore(path, acl), "");
 }
 
-/** The toolbar of the current znode. */
-export function ChoreButtons({ path }: { readonly path: string }): JSX.Element | null {
-  if (isOwn(path)) return null;
+/** The toolbar of the current znode or, without a path, of the selected znodes. */
+export function ChoreBar({ path }: { readonly path?: string }): JSX.Element | null {
+  const isSelection = path === undefined;
+  if (isSelection ? marks.value.size === 0 : isOwn(path)) return null;
+  const paths = (): string[] => (isSelection ? markedRoots() : [path]);
+  const end = isSelection ? " selected" : "";
   const canWrite = !place.value.isReadOnly;
-  const canMove = canWrite && !isFixed(path);
-  const isMarked = marks.value.has(path);
-  return (
-    <div class="chores-bar" role="group" aria-label="Actions">
-      {button("Search", () => searchChore(path))}
-      {canMove && button("Copy", () => copyChore("Copy", [path], false))}
-      {canMove && button("Move", () => copyChore("Move", [path], false))}
-      {button("Export", () => exportChore([path]))}
-      {canWrite && button("Import", importChore)}
-      {!isFixed(path) && (
-        <button
-          type="button"
-          class="quiet"
-          aria-pressed={isMarked}
-          title="In the tree: Shift+Space, Shift+arrow or Shift+click"
-          onClick={() => mark([path], !isMarked)}
-        >
-          Select
-        </button>
-      )}
-      {canMove && button("Delete", () => deleteChore([path]), "destructive")}
-    </div>
-  );
-}
-
-/** The toolbar of the selected znodes, if there are any. */
-export function MarkedBar(): JSX.Element | null {
-  if (marks.value.size === 0) return null;
-  const canWrite = !place.value.isReadOnly;
-  const clear = (): void => {
-    marks.value = new Set();
-    focusChosen();
+  const canSelect = isSelection || !isFixed(path);
+  const canMove = canWrite && canSelect;
+  const isMarked = isSelection || marks.value.has(path);
+  const toggle = (): void => {
+    mark(isSelection ? marks.value : [path], !isMarked);
+    if (isSelection) focusChosen();
   };
   return (
-    <div class="chores-bar chores-marked" role="group" aria-label="Selected znodes">
-      <strong role="status">{numberText(marks.value.size)} selected</strong>
-      {canWrite && button("Copy selected", () => copyChore("Copy", markedRoots(), true))}
-      {canWrite && button("Move selected", () => copyChore("Move", markedRoots(), true))}
-      {button("Export selected", () => exportChore(markedRoots()))}
-      <button type="button" class="quiet" onClick={clear}>
-        Clear selection
-      </button>
-      {canWrite && button("Delete selected", () => deleteChore(markedRoots()), "destructive")}
+    <div
+      class={isSelection ? "chores-bar chores-marked" : "chores-bar"}
+      role="group"
+      aria-label={isSelection ? "Selection" : "Actions"}
+    >
+      {isSelection && <strong role="status">{numberText(marks.value.size)} selected</strong>}
+      {!isSelection && button("Search", () => searchChore(path))}
+      {canMove && button(`Copy${end}`, () => copyChore("Copy", paths(), isSelection))}
+      {canMove && button(`Move${end}`, () => copyChore("Move", paths(), isSelection))}
+      {button(`Export${end}`, () => exportChore(paths()))}
+      {canWrite && !isSelection && button("Import", importChore)}
+      {canSelect && (
+        <button type="button" class="quiet" title="In the tree: Shift+Space or Shift+click" onClick={toggle}>
+          {isSelection ? "Clear selection" : isMarked ? "Deselect" : "Select"}
+        </button>
+      )}
+      {canMove && button(`Delete${end}`, () => deleteChore(paths()), "destructive")}
     </div>
   );
 }

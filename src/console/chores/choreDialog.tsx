@@ -1,4 +1,3 @@
-import { signal } from "@preact/signals";
 import { render, type ComponentChildren, type JSX } from "preact";
 import { focusChosen } from "../pageRoute.ts";
 import { isUnanswered } from "../submission.tsx";
@@ -22,9 +21,9 @@ export interface Plan {
 export interface Chore {
   readonly title: string;
   readonly fields: ComponentChildren;
-  /** Stands below what the plan says. */
+  /** Shown below the preview. */
   readonly results?: ComponentChildren;
-  /** What the button says that makes the plan. Without it, the plan is made at once. */
+  /** The label of the preview button. Without it, the preview starts at once. */
   readonly look?: string;
   readonly isDangerous?: boolean;
   plan(form: FormData, work: Work): Promise<Plan>;
@@ -32,11 +31,12 @@ export interface Chore {
 
 interface Shown {
   readonly lines?: readonly Line[];
-  /** The plan that the main button writes, and what the button says. Without them, it makes a plan. */
+  /** The plan that the main button applies, and its label. Without a plan, the button previews. */
   readonly plan?: Plan | undefined;
   readonly action?: string | undefined;
-  /** Whether the reader has nothing left to cancel. */
+  /** Whether nothing is left to cancel. */
   readonly isOver?: boolean;
+  readonly isDone?: boolean;
 }
 
 const refresh = "Refresh preview";
@@ -46,135 +46,122 @@ const canResume = (error: unknown): boolean => error instanceof Halt || isUnansw
 const progressMs = 150;
 const keepPage = (event: Event): void => event.preventDefault();
 
-/** A chore from its form to its end. */
-class ChoreRun {
-  readonly shown = signal<Shown>({});
-  /** The work that is under way, as it was a moment ago. */
-  readonly progress = signal<Pick<Work, "said" | "share"> | null>(null);
-  readonly chore: Chore;
-  readonly #box: HTMLDialogElement;
-  #work: Work | null = null;
-
-  constructor(chore: Chore, box: HTMLDialogElement) {
-    this.chore = chore;
-    this.#box = box;
-  }
-
-  /** Stops the work, or closes the dialog if there is none. */
-  readonly leave = (): void => (this.#work === null ? this.#box.close() : this.#work.stop());
-
-  /** What was planned belongs to the former fields. */
-  readonly changed = (): void => {
-    this.shown.value = {};
-    if (this.chore.look === undefined) void this.goOn();
-  };
-
-  async goOn(): Promise<void> {
-    const form = this.#box.querySelector("form");
-    if (this.#work !== null || form === null) return;
-    const fields = new FormData(form);
-    const { plan } = this.shown.value;
-    const work = (this.#work = new Work());
-    const tell = (): void => void (this.progress.value = { said: work.said, share: work.share });
-    const timer = setInterval(tell, progressMs);
-    tell();
-    this.shown.value = {};
-    // The fields are closed meanwhile, and would lose the keyboard.
-    form.querySelector<HTMLElement>("[type=submit]")?.focus();
-    const next = await (plan === undefined ? this.#look(fields, work) : this.#write(plan, work));
-    clearInterval(timer);
-    this.#work = this.progress.value = null;
-    if (next !== null) return void (this.shown.value = next);
-    this.#box.close();
-    focusChosen();
-  }
-
-  async #look(fields: FormData, work: Work): Promise<Shown> {
-    try {
-      const plan = await work.run(() => this.chore.plan(fields, work));
-      const { lines, steps = [], action } = plan;
-      return steps.length === 0 ? { lines, isOver: true } : { lines, plan, action };
-    } catch (error) {
-      const isPartial = work.said !== "" && canResume(error);
-      return { lines: [errorLine(error), ...(isPartial ? [{ text: `${work.said} (incomplete).` }] : [])] };
-    }
-  }
-
-  async #write(plan: Plan, work: Work): Promise<Shown | null> {
-    const { steps = [], advice = "Refresh the preview to see what remains.", finish } = plan;
-    addEventListener("beforeunload", keepPage);
-    try {
-      const lines = await work.run(() => writeSteps(work, steps).then(() => finish?.(work)));
-      return lines ? { lines, isOver: true } : null;
-    } catch (error) {
-      const lines = [errorLine(error), ...stateLines(steps)];
-      if (canResume(error)) {
-        lines.push({ text: `“${resume}” checks which changes the server applied, and resumes.` });
-        return { lines, plan, action: resume, isOver: true };
-      }
-      if (steps[0].state !== "todo" && steps.at(-1)?.state !== "done") lines.push({ text: advice });
-      return { lines, action: refresh, isOver: true };
-    } finally {
-      removeEventListener("beforeunload", keepPage);
-    }
+async function preview(chore: Chore, fields: FormData, work: Work): Promise<Shown> {
+  try {
+    const plan = await work.run(() => chore.plan(fields, work));
+    const { lines, steps = [], action } = plan;
+    return steps.length === 0 ? { lines, isOver: true } : { lines, plan, action };
+  } catch (error) {
+    const isPartial = work.said !== "" && canResume(error);
+    return { lines: [errorLine(error), ...(isPartial ? [{ text: `${work.said} (incomplete).` }] : [])] };
   }
 }
 
-/** Shows a chore in front of the page. It stands outside the views, so that its work outlasts them. */
+async function apply(plan: Plan, work: Work): Promise<Shown | null> {
+  const { steps = [], advice = "Refresh the preview to see what remains.", finish } = plan;
+  addEventListener("beforeunload", keepPage);
+  try {
+    const lines = await work.run(() => writeSteps(work, steps).then(() => finish?.(work)));
+    return lines ? { lines, isOver: true, isDone: true } : null;
+  } catch (error) {
+    const lines = [errorLine(error), ...stateLines(steps)];
+    if (canResume(error)) {
+      lines.push({ text: `“${resume}” checks which changes the server applied, and resumes.` });
+      return { lines, plan, action: resume, isOver: true };
+    }
+    if (steps[0].state !== "todo" && steps.at(-1)?.state !== "done") lines.push({ text: advice });
+    return { lines, action: refresh, isOver: true };
+  } finally {
+    removeEventListener("beforeunload", keepPage);
+  }
+}
+
+/** Opens the dialog of an operation. It is rendered outside the views, so that it survives navigation. */
 export function openChore(chore: Chore): void {
   const box = document.createElement("dialog");
-  const run = new ChoreRun(chore, box);
+  let work: Work | null = null;
+  let shown: Shown = {};
+  const draw = (): void =>
+    render(<ChoreForm chore={chore} shown={shown} work={work} {...{ submit, reset, leave }} />, box);
+  const leave = (): void => (work === null ? box.close() : work.stop());
+  // A plan is valid only for the input that it was made from.
+  const reset = (): void => {
+    shown = {};
+    draw();
+    if (chore.look === undefined) void submit();
+  };
+  const submit = async (): Promise<void> => {
+    if (work !== null) return;
+    const fields = new FormData(box.querySelector("form") ?? undefined);
+    const { plan } = shown;
+    // The fields are about to be disabled, and would lose the focus.
+    box.querySelector<HTMLElement>("[type=submit]")?.focus();
+    [work, shown] = [new Work(), {}];
+    const timer = setInterval(draw, progressMs);
+    draw();
+    const next = await (plan === undefined ? preview(chore, fields, work) : apply(plan, work));
+    clearInterval(timer);
+    [work, shown] = [null, next ?? {}];
+    if (next !== null) return draw();
+    box.close();
+    focusChosen();
+  };
   box.className = "dialog chores-dialog";
   box.ariaLabel = chore.title;
   box.addEventListener("cancel", (event) => {
-    // A field for a file tells so, too, when nobody chooses one.
+    // A file input fires this event too, when its picker is dismissed.
     if (event.target !== box) return;
     event.preventDefault();
-    run.leave();
+    leave();
   });
   box.addEventListener("close", () => {
-    // A browser lets no page refuse a second Escape.
-    if (run.progress.value !== null) return box.showModal();
+    // Browsers do not let a page block a second Escape.
+    if (work !== null) return box.showModal();
     render(null, box);
     box.remove();
     if (document.activeElement === document.body) focusChosen();
   });
-  render(<ChoreForm run={run} />, box);
+  draw();
   document.body.append(box);
   box.showModal();
-  run.changed();
+  reset();
 }
 
-function ChoreForm({ run }: { readonly run: ChoreRun }): JSX.Element {
-  const { title, fields, results, look = refresh, isDangerous } = run.chore;
-  const { lines = [], plan, action = look, isOver } = run.shown.value;
-  const progress = run.progress.value;
+interface FormProps extends Record<"submit" | "reset" | "leave", () => unknown> {
+  readonly chore: Chore;
+  readonly shown: Shown;
+  readonly work: Work | null;
+}
+
+function ChoreForm({ chore, shown, work, submit, reset, leave }: FormProps): JSX.Element {
+  const { title, fields, results, look = refresh, isDangerous } = chore;
+  const { lines = [], plan, action = look, isOver, isDone } = shown;
   return (
     <form
-      onInput={run.changed}
-      // A key that is held, or a double click, must not agree to a plan that nobody has read.
+      onInput={reset}
+      // A held key or a double click must not confirm a preview that nobody has read.
       onKeyDown={(event) => event.repeat && event.key === "Enter" && event.preventDefault()}
       onSubmit={(event) => {
         event.preventDefault();
-        void run.goOn();
+        submit();
       }}
     >
       <h2>{title}</h2>
-      <fieldset disabled={progress !== null || action === resume}>{fields}</fieldset>
-      {progress !== null && (
+      <fieldset disabled={work !== null || action === resume}>{fields}</fieldset>
+      {work !== null && (
         <label>
-          {progress.said || "Working…"}
-          <progress key={progress.share === undefined} value={progress.share} />
+          {work.said || "Working…"}
+          <progress key={work.share === undefined} value={work.share} />
         </label>
       )}
       <div role="status" class="chores-lines">
         {lines.map(({ text, tone = "", items }) => (
-          <div class={items === undefined ? `${tone && "note"} ${tone}` : `chores-list ${tone}`}>
+          <div class={`${items ? "chores-list" : tone && "note"} ${tone}`}>
             <p>{text}</p>
             {items && (
               <ul>
                 {items.map((item) => (
-                  <li>{item}</li>
+                  <li class={item.startsWith("/") ? "mono" : ""}>{item}</li>
                 ))}
               </ul>
             )}
@@ -183,16 +170,16 @@ function ChoreForm({ run }: { readonly run: ChoreRun }): JSX.Element {
       </div>
       {results}
       <div class="dialog-buttons">
-        <button type="button" onClick={run.leave}>
-          {progress !== null ? "Stop" : isOver === true ? "Close" : "Cancel"}
+        <button type="button" class={isDone ? "primary" : ""} onClick={leave}>
+          {work !== null ? "Stop" : isOver ? "Close" : "Cancel"}
         </button>
         <button
           type="submit"
-          class={isDangerous === true && plan !== undefined ? "danger" : "primary"}
-          aria-disabled={progress !== null}
+          class={isDone ? "" : isDangerous && plan ? "danger" : "primary"}
+          aria-disabled={work !== null}
           onClick={(event) => event.detail > 1 && event.preventDefault()}
         >
-          {progress === null ? action : "Working…"}
+          {work === null ? action : "Working…"}
         </button>
       </div>
     </form>

@@ -28,6 +28,11 @@ export function listPaths(text: string, paths: readonly string[], tone?: Line["t
   return paths.length === 0 ? [] : [{ text: text.replace("#", counted(paths.length, "znode")), tone, items }];
 }
 
+/** Reports a completed operation, as a success only if it missed nothing. */
+export function resultLines(text: string, gaps: readonly Line[]): Line[] {
+  return [{ text, tone: gaps.length === 0 ? "good" : undefined }, ...gaps];
+}
+
 /** Returns the path of a single znode, or the number of znodes. */
 export function whichWords(paths: readonly string[]): string {
   return paths.length === 1 ? nameText(paths[0]) : counted(paths.length, "selected znode");

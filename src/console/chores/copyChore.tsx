@@ -16,7 +16,7 @@ import { childPath, nameOf, nameText, parentOf } from "../nameText.ts";
 import { chooseZnode } from "../pageRoute.ts";
 import { counted } from "../timeWords.ts";
 import type { Chore, Plan } from "./choreDialog.tsx";
-import { kindsNote, listPaths, whichWords } from "./choreWords.ts";
+import { kindsNote, listPaths, resultLines, whichWords } from "./choreWords.ts";
 import { asRead, forget } from "./deleteChore.tsx";
 import { isFixed } from "./marks.ts";
 import { findChanged, readZnodes, ZnodeMap } from "./readZnodes.ts";
@@ -53,10 +53,7 @@ export function copyChore(verb: "Copy" | "Move", paths: readonly string[], isInt
   };
 }
 
-interface Copies {
-  readonly tree: ZnodeMap;
-  readonly copies: CopySource[];
-}
+type Copies = readonly (CopySource & { readonly tree: ZnodeMap })[];
 
 /** @param targets The source of each new path. */
 async function readCopies(work: Work, parent: string, targets: ReadonlyMap<string, string>): Promise<Copies> {
@@ -73,16 +70,15 @@ async function readCopies(work: Work, parent: string, targets: ReadonlyMap<strin
   for (const path of pathsAbove(quotaRoot)) present.put(path, emptyZnode);
   const limitedBy = limitAbove(present, first);
   let next = createdOf(above);
-  const copies = Array.from(targets, ([to, from]) => {
+  return Array.from(targets, ([to, from]) => {
     if (!tree.has(from)) throw new NoNodeError(from);
     const skipped = skippedFor(to, next);
     if (tree.lasts(from)) next += skipped + 1;
     return { from, to, tree, present, limitedBy, skipped: tree.lasts(from) ? skipped : 0 };
   });
-  return { tree, copies };
 }
 
-function* changesOf(copies: readonly CopySource[], isMove: boolean): Generator<Change> {
+function* changesOf(copies: Copies, isMove: boolean): Generator<Change> {
   // The quotas of several copies have one way to them.
   const created = new Set<string>();
   for (const copy of copies)
@@ -95,23 +91,12 @@ function* changesOf(copies: readonly CopySource[], isMove: boolean): Generator<C
   if (isMove) for (const copy of copies) yield* moveDeletions(copy);
 }
 
-async function planOf(
-  work: Work,
-  verb: "Copy" | "Move",
-  to: string,
-  { tree, copies }: Copies,
-): Promise<Plan> {
+async function planOf(work: Work, verb: "Copy" | "Move", to: string, copies: Copies): Promise<Plan> {
+  const [{ tree, limitedBy }] = copies;
   const isMove = verb === "Move";
   const paths = copies.map(({ from }) => from);
   const changes = await work.gather(changesOf(copies, isMove));
-  const guard = asRead(tree, {});
-  // Quota usage changes with each deletion.
-  const { lines, steps } = await planChanges(
-    work,
-    changes,
-    async (now, path) => isFixed(path) || guard(now, path),
-  );
-  const [{ limitedBy }] = copies;
+  const { lines, steps } = await planChanges(work, changes, asRead(tree, {}));
   if (limitedBy !== undefined && paths.some((from) => hasQuota(tree, from)))
     lines.push({ text: `Skips the quota, because ${nameText(limitedBy)} already has one.`, tone: "warning" });
   lines.push({
@@ -123,17 +108,18 @@ async function planOf(
     steps,
     action: `${verb} ${counted(count, "znode")}`,
     advice: isMove
-      ? "If no deletion was applied, delete the copy and retry. Otherwise the copy is complete: merge any changes from the source, then delete it."
+      ? "If nothing was deleted, delete the copy and retry. Otherwise, merge what remains of the source."
       : "The copy may be incomplete. Delete it and retry.",
     async finish(now) {
       // A move has deleted all that it read, so whatever is at the source is new.
       const stale = await findChanged(now, paths.flatMap(withQuotas), isMove ? new ZnodeMap() : tree);
       if (isMove) forget(paths);
       chooseZnode(to);
-      const text = `${isMove ? "Moved" : "Copied"} ${whichWords(paths)} to ${nameText(to)}`;
-      return stale.length === 0
-        ? [{ text: `${text}.`, tone: "good" }]
-        : listPaths("The result lacks changes made after the preview to #:", stale, "warning");
+      const text = `${isMove ? "Moved" : "Copied"} ${whichWords(paths)} to ${nameText(to)}.`;
+      return resultLines(
+        text,
+        listPaths("The result lacks changes made after the preview to #", stale, "warning"),
+      );
     },
   };
 }

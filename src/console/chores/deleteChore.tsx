@@ -6,7 +6,7 @@ import { chooseZnode, chosenPath } from "../pageRoute.ts";
 import { counted } from "../timeWords.ts";
 import { Tick, type Chore } from "./choreDialog.tsx";
 import { listPaths, whichWords } from "./choreWords.ts";
-import { mark, marks } from "./marks.ts";
+import { isFixed, mark, marks } from "./marks.ts";
 import { readZnodes, type ZnodeMap } from "./readZnodes.ts";
 import { planChanges, type Guard } from "./writeSteps.ts";
 
@@ -17,7 +17,8 @@ import { planChanges, type Guard } from "./writeSteps.ts";
 export function asRead(read: ZnodeMap, { mayBeGone = false, mayDiffer = false }): Guard {
   return async (work, path) => {
     const znode = read.at(path);
-    if (znode === undefined) return true;
+    // Quota usage changes with each deletion.
+    if (znode === undefined || isFixed(path)) return true;
     const stat = await work.stat(path);
     if (stat === null && mayBeGone) return false;
     if (stat === null) throw new NoNodeError(path);

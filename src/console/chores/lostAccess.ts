@@ -20,10 +20,15 @@ export function permissionWords(letters: string): string {
 
 export const hasAuthEntry = (acl: readonly ACL[]): boolean => acl.some(({ id }) => id.scheme === "auth");
 
-/** Who changes an ACL. */
+/** As `whoAmI` reports them: a digest has the name without the hash. */
+export type Identities = readonly { readonly scheme: string; readonly id: string }[];
+
+export const isSuper = (identities: Identities): boolean =>
+  identities.some(({ scheme }) => scheme === "super");
+
+/** The user who changes an ACL. */
 export interface Reader {
-  /** As `whoAmI` has them: of a digest, the name alone. */
-  readonly identities: readonly { readonly scheme: string; readonly id: string }[];
+  readonly identities: Identities;
   /** `name:hash` of the page's own login, if the browser can tell. */
   readonly digest: string | null;
 }
@@ -32,8 +37,8 @@ const keyOf = ({ id }: ACL): string => `${id.scheme}:${id.id}`;
 
 const permsOf = (acl: readonly ACL[]): number => acl.reduce((sum, { perms }) => sum | perms, 0);
 
-/** Returns the entries that may apply to a session. `whoAmI` omits the hash of a digest. */
-function findOwnEntries(acl: readonly ACL[], identities: Reader["identities"]): ACL[] {
+/** Returns the entries that may apply to a session. */
+function findOwnEntries(acl: readonly ACL[], identities: Identities): ACL[] {
   return acl.filter(
     ({ id: { scheme, id } }) =>
       scheme === "world" ||
@@ -48,8 +53,8 @@ function findOwnEntries(acl: readonly ACL[], identities: Reader["identities"]): 
 }
 
 /** Lets the session fill new parents whose ACL would forbid that, and sets their real ACL afterward. */
-export function withTemporaryAcls(changes: readonly Change[], identities: Reader["identities"]): Change[] {
-  if (identities.length === 0 || identities.some(({ scheme }) => scheme === "super")) return [...changes];
+export function withTemporaryAcls(changes: readonly Change[], identities: Identities): readonly Change[] {
+  if (identities.length === 0 || isSuper(identities)) return changes;
   const id = identities.some(({ scheme }) => scheme !== "ip") ? { scheme: "auth", id: "" } : identities[0];
   const needs = new Map<string, number>();
   for (const { kind, path } of changes)
@@ -81,7 +86,6 @@ export function lostAccess(
   const granted = new Map<string, number>();
   for (const entry of next) granted.set(keyOf(entry), (granted.get(keyOf(entry)) ?? 0) | entry.perms);
   const toAll = granted.get("world:anyone") ?? 0;
-  const isSuper = identities.some(({ scheme }) => scheme === "super");
   const mine = findOwnEntries(next, identities);
   const [own, others] = [new Map<string, number>(), new Map<string, number>()];
   for (const [acl, count] of present) {
@@ -98,7 +102,8 @@ export function lostAccess(
       (digest === null && mineBefore.some((before) => keyOf(before) === keyOf(entry)));
     const lost = permsOf(mineBefore) & ~permsOf(mine.filter(isSure));
     const mayKeep = (lost & permsOf(mine)) !== 0;
-    if (!isSuper) note(own, mayKeep ? "Unless the hash matches your password, you lose" : "You lose", lost);
+    if (!isSuper(identities))
+      note(own, mayKeep ? "Unless the hash matches your password, you lose" : "You lose", lost);
     for (const entry of acl) {
       const { scheme, id } = entry.id;
       const byLogin = scheme === "digest" && id === digest ? (granted.get("auth:") ?? 0) : 0;

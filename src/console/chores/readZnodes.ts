@@ -1,10 +1,10 @@
 import { OpCode } from "../../../protocol/opcodes.ts";
-import type { Stat } from "../../../protocol/records/client.ts";
 import { NoAuthError, NoNodeError } from "../../client/browser/browserClient.ts";
 import { isCount, isOwn } from "../../core/changes/ownPaths.ts";
 import { createdOf, emptyZnode, isHiddenAcl, type Znode, type Znodes } from "../../core/changes/znodeWalk.ts";
 import { childPath, nameOf, parentOf } from "../nameText.ts";
 import { counted, sizeWords } from "../timeWords.ts";
+import { isSuper } from "./lostAccess.ts";
 import type { Work } from "./work.ts";
 
 /** What one reading of a chore takes. A page has less memory than a command. */
@@ -103,25 +103,26 @@ export async function readZnodes(
   { depth, names, closed }: Reading,
 ): Promise<ZnodeMap> {
   const found = new ZnodeMap();
-  const isSuper = depth !== "stat" && (await work.identities()).some(({ scheme }) => scheme === "super");
+  const seesHashes = depth !== "stat" && isSuper(await work.identities());
   const at = async (path: string): Promise<Visited> => {
-    const [first, access, content] = await Promise.all([
-      depth === "stat" ? work.read(OpCode.exists, path) : null,
+    const [access, content] = await Promise.all([
       depth === "stat" ? null : work.read(OpCode.getACL, path),
       depth === "data" ? work.read(OpCode.getData, path) : null,
     ]);
-    const stat = (content ?? access ?? first)?.stat;
-    if (stat === undefined) return [[], 0];
+    const { stat } = content ?? access ?? (await work.read(OpCode.exists, path));
     const acl = access?.acl ?? [];
     // Written back, such an ACL would lock its owners out.
-    if (isHiddenAcl(acl) && !isSuper)
+    if (isHiddenAcl(acl) && !seesHashes)
       throw new NoAuthError(path, `${path}: reading the full ACL needs the admin permission`);
     const wanted = stat.numChildren === 0 ? [] : (names?.(path) ?? null);
     const listed = wanted === null ? await work.read(OpCode.getChildren2, path) : null;
     const data = content?.data ?? null;
     const { aversion } = access?.stat ?? stat;
     // Clients may have created children since the first answer. The next number is above theirs.
-    found.put(path, { ...znodeOf(stat), data, acl, aversion, created: createdOf(listed?.stat ?? stat) });
+    const created = createdOf(listed?.stat ?? stat);
+    const { version, mzxid, ephemeralOwner } = stat;
+    const kind = ephemeralOwner === 0n ? "void" : "normal";
+    found.put(path, { ...emptyZnode, version, mzxid, kind, data, acl, aversion, created });
     return [wanted ?? listed?.children?.sort() ?? [], data?.length ?? 0];
   };
   await visit(work, roots, at, closed);
@@ -136,8 +137,4 @@ export async function findChanged(work: Work, roots: readonly string[], read: Zn
     const isSame = before?.mzxid === after?.mzxid && before?.aversion === after?.aversion;
     return !isSame && !isCount(path) && (read.lasts(path) || now.lasts(path));
   });
-}
-
-function znodeOf({ version, mzxid, ephemeralOwner }: Stat): ReadZnode {
-  return { ...emptyZnode, version, mzxid, kind: ephemeralOwner === 0n ? "void" : "normal" };
 }

@@ -28,7 +28,7 @@ export function searchChore(root: string): Chore {
     <ul class="chores-hits" aria-label="Results" hidden={hits.value.length === 0}>
       {hits.value.map(({ path, around }) => (
         <li key={path}>
-          <a href={hrefOfZnode(path)} onClick={leave}>
+          <a class="mono" href={hrefOfZnode(path)} onClick={leave}>
             {nameText(path)}
           </a>{" "}
           <code>{around}</code>
@@ -65,9 +65,10 @@ export function searchChore(root: string): Chore {
         if (plain === "too large") packedOnes.push(path);
         const text = new TextDecoder().decode(typeof plain === "string" ? stored : plain);
         const found = wanted.exec(text);
-        if (found === null) return text.length;
-        const [from, to] = [found.index - aroundLength, found.index + found[0].length + aroundLength];
-        add(path, visibleText(text.slice(Math.max(0, from), to)));
+        if (found !== null) {
+          const from = Math.max(0, found.index - aroundLength);
+          add(path, visibleText(text.slice(from, found.index + found[0].length + aroundLength)));
+        }
         return text.length;
       };
       hits.value = [];

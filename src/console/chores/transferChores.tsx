@@ -1,3 +1,4 @@
+import { base64 } from "../../core/auth/hashFunctions.ts";
 import { exportLines } from "../../core/changes/exportLines.ts";
 import { LineError, type ByteCodec } from "../../core/changes/lineForm.ts";
 import { LineTree } from "../../core/changes/lineTree.ts";
@@ -7,7 +8,7 @@ import { emptyZnode } from "../../core/changes/znodeWalk.ts";
 import { nameOf, nameText } from "../nameText.ts";
 import { counted } from "../timeWords.ts";
 import { Tick, type Chore } from "./choreDialog.tsx";
-import { changeLines, kindsNote, listPaths, whichWords, type Line } from "./choreWords.ts";
+import { changeLines, kindsNote, listPaths, resultLines, whichWords, type Line } from "./choreWords.ts";
 import { bytesIn, isGzip, packed, unpacked } from "./gzip.ts";
 import { hasAuthEntry } from "./lostAccess.ts";
 import { bytesMax, findChanged, readZnodes, tooMuch, ZnodeMap, znodesMax } from "./readZnodes.ts";
@@ -15,14 +16,9 @@ import type { Work } from "./work.ts";
 import { planChanges } from "./writeSteps.ts";
 
 /** Bytes and text for the lines of an export, by the means of a browser. */
-export const pageCodec: ByteCodec = {
+const pageCodec: ByteCodec = {
   utf8: (text) => new TextEncoder().encode(text),
-  toBase64(bytes) {
-    let text = "";
-    for (let at = 0; at < bytes.length; at += 8192)
-      text += Reflect.apply(String.fromCharCode, null, bytes.subarray(at, at + 8192));
-    return btoa(text);
-  },
+  toBase64: base64,
   fromBase64(text) {
     try {
       const letters = atob(text);
@@ -62,8 +58,7 @@ export function exportChore(paths: readonly string[]): Chore {
     async plan(form, work) {
       const roots = paths.flatMap(withQuotas);
       const tree = await readZnodes(work, roots, { depth: "data" });
-      const gone = paths.find((path) => !tree.has(path));
-      if (gone !== undefined) throw new Error(`${nameText(gone)} does not exist`);
+      for (const path of paths) if (!tree.has(path)) throw new Error(`${nameText(path)} does not exist`);
       const stale = await findChanged(work, roots, tree);
       const skipped: string[] = [];
       let count = 0;
@@ -85,13 +80,9 @@ export function exportChore(paths: readonly string[]): Chore {
       const content = form.has("gzip") ? await packed(file) : file;
       work.check();
       saveFile(content, name);
-      return {
-        lines: [
-          { text: `Exported ${counted(count, "znode")} to ${nameText(name)}.`, tone: "good" },
-          ...listPaths("Not a consistent snapshot: # changed during the export.", stale, "warning"),
-          ...listPaths("Skipped # (ephemeral)", skipped),
-        ],
-      };
+      const gaps = listPaths("Not a consistent snapshot: # changed during the export.", stale, "warning");
+      const lines = resultLines(`Exported ${counted(count, "znode")} to ${nameText(name)}.`, gaps);
+      return { lines: [...lines, ...listPaths("Skipped # (ephemeral)", skipped)] };
     },
   };
 }
@@ -122,9 +113,10 @@ export function importChore(): Chore {
             ? !hasAuthEntry(change.acl)
             : change.kind === "create" || change.kind === "set",
         );
-        return stale.length === 0
-          ? [{ text: "Import complete.", tone: "good" }]
-          : changeLines(stale, "Changed after the preview. Import again to", "warning");
+        return resultLines(
+          "Imported the file.",
+          changeLines(stale, "Changed after the preview. Import again to", "warning"),
+        );
       };
       return { lines, steps, action: "Import", finish };
     },

@@ -8,6 +8,7 @@ import { NoNodeError, UnimplementedError } from "../../client/browser/browserCli
 import { unless } from "../../client/unless.ts";
 import { place } from "../pagePlace.ts";
 import { connection, zk } from "../pageSession.ts";
+import type { Identities } from "./lostAccess.ts";
 
 /** Interrupts an operation that can be resumed. A write that fails with it was not sent. */
 export class Halt extends Error {}
@@ -101,7 +102,7 @@ export class Work {
   }
 
   /** Resolves with the identities of the session, or with none if the server is too old to tell. */
-  async identities(): Promise<{ scheme: string; id: string }[]> {
+  async identities(): Promise<Identities> {
     const answer = await this.ask(OpCode.whoAmI, "", {}).catch(unless(UnimplementedError, null));
     return (answer?.clientInfo ?? []).map((each) => ({ scheme: each.authScheme ?? "", id: each.user ?? "" }));
   }

@@ -26,7 +26,7 @@ export interface Step {
   /** Whether it is independent of the steps next to it. */
   readonly isApart?: boolean;
   /** Rejects if it must not be written. */
-  prepare?(work: Work): Promise<void>;
+  prepare?: (work: Work) => Promise<void>;
   write(work: Work): Promise<unknown>;
   /** Infers from the znodes whether the server applied it. */
   findState(work: Work): Promise<State>;
@@ -41,28 +41,26 @@ export async function planChanges(
   wanted: readonly Change[],
   guard?: Guard,
 ): Promise<{ lines: Line[]; steps: Step[] }> {
-  const changes = withTemporaryAcls(wanted, await work.identities());
+  const isCreating = wanted.some(({ kind }) => kind === "create");
+  const changes = isCreating ? withTemporaryAcls(wanted, await work.identities()) : wanted;
   const raises = changes.filter((change) => change.kind === "raise");
   const numbers = raises.reduce((sum, { count }) => sum + count, 0);
   if (numbers > raisesMax)
     throw new Error(`Too many sequence numbers to skip. Use zabra import --sequence-max ${numbers}`);
   const helpers = new Set(raises.map(({ child }) => child));
   let batches = await work.gather(opBatches(opsOf(changes, null), requestBytesMax));
-  const bytes = await work.gather(sizesOf(batches));
-  if (batches.length > 1 && bytes.reduce((sum, each) => sum + each) <= transactionBytesMax)
-    batches = [batches.flat()];
+  let bytes = 0;
+  const fits = batches.every((ops) => ops.every((op) => (bytes += bytesOf(op)) <= transactionBytesMax));
+  if (fits && batches.length > 1) batches = [batches.flat()];
   const steps = batches.map((ops) => transaction(ops, helpers, guard));
   // Detect conflicts before the first deletion rather than halfway through.
-  const first = steps.findIndex((step) => deletedBy([step]).length > 0);
-  if (guard !== undefined && first !== -1 && first < steps.length - 1) {
-    const paths = deletedBy(steps.slice(first + 1));
-    const own = steps[first];
-    const prepare = async (now: Work): Promise<void> => {
-      await now.each(paths, async (path) => void (await guard(now, path)));
-      await own.prepare?.(now);
+  const [first, ...later] = steps.filter((step) => step.changes.some(isDeletion));
+  const { prepare } = first ?? {};
+  if (later.length > 0)
+    first.prepare = async (now) => {
+      for (const step of later) await step.prepare?.(now);
+      await prepare?.(now);
     };
-    steps[first] = { ...own, prepare };
-  }
   const lines = changeLines(wanted, "Will");
   if (changes.length > wanted.length)
     lines.push({
@@ -73,14 +71,7 @@ export async function planChanges(
   return { lines, steps: steps.concat(changes.filter((change) => change.kind === "acl").map(aclStep)) };
 }
 
-function* sizesOf(batches: readonly MultiRequestOp[][]): Generator<number> {
-  for (const ops of batches) yield ops.reduce((sum, op) => sum + bytesOf(op), 0);
-}
-
-function deletedBy(steps: readonly Step[]): string[] {
-  return steps.flatMap(({ changes }) => changes.flatMap(({ kind, path }) => (kind === "delete" ? path : [])));
-}
-
+const isDeletion = ({ kind }: Named): boolean => kind === "delete";
 const pathOf = ({ record }: MultiRequestOp): string => record.path ?? "";
 
 /** @param helpers Paths of the temporary children that advance a sequence counter. */

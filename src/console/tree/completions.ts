@@ -24,42 +24,21 @@ export function completionsOf(names: readonly string[], text: string): string[] 
 /** Names stay for so long whatever happens: a folder may change more often than somebody types. */
 const restMs = 2000;
 
-/** The children of the znode whose path somebody types. They are read once, and again only after a change. */
-export class FolderNames {
-  readonly #zk: ZooKeeper;
-  readonly #path: string;
-  readonly #endWatch: () => void;
-  #names: Promise<readonly string[]> | null = null;
-  #readAtMs = 0;
-  #isOld = false;
-
-  constructor(zk: ZooKeeper, path: string) {
-    this.#zk = zk;
-    this.#path = path;
-    this.#endWatch = followZnode(zk, path, () => (this.#isOld = true));
-  }
-
-  isOf(zk: ZooKeeper, path: string): boolean {
-    return zk === this.#zk && path === this.#path;
-  }
-
+/** The children of the znode whose path is being typed. They are read once, and again only after a change. */
+export function watchNames(zk: ZooKeeper, path: string) {
+  let names: Promise<readonly string[]> | null = null;
+  let readAtMs = 0;
+  let isStale = false;
   /** Resolves with the sorted names, or with none if the znode cannot be read. */
-  read(): Promise<readonly string[]> {
-    const nowMs = performance.now();
-    if (this.#names === null || (this.#isOld && nowMs - this.#readAtMs > restMs)) {
-      this.#isOld = false;
-      this.#readAtMs = nowMs;
-      this.#names = this.#zk.children(this.#path).catch(() => {
-        // It may be there, or open, a moment later.
-        this.#isOld = true;
-        return [];
-      });
-    }
-    return this.#names;
-  }
-
-  /** Ends the watch. */
-  end(): void {
-    this.#endWatch();
-  }
+  const read = (): Promise<readonly string[]> => {
+    if (names !== null && !(isStale && performance.now() - readAtMs > restMs)) return names;
+    isStale = false;
+    readAtMs = performance.now();
+    return (names = zk.children(path).catch(() => {
+      // The znode may exist, or be readable, a moment later.
+      isStale = true;
+      return [];
+    }));
+  };
+  return { zk, path, read, end: followZnode(zk, path, () => (isStale = true)) };
 }

@@ -33,12 +33,12 @@ interface Level {
  * rows only for the part that somebody looks at, so a level may have as many children as a server can send.
  */
 export class LevelTree {
-  #root: Level | null = null;
   readonly #levels = new Map<string, Level>();
 
   /** The rows, with that of the root. */
   get rowCount(): number {
-    return 1 + (this.#root === null ? 0 : rowsBelow(this.#root));
+    const root = this.#levels.get("/");
+    return 1 + (root === undefined ? 0 : rowsBelow(root));
   }
 
   /** The paths of the open znodes, parents first. */
@@ -48,11 +48,6 @@ export class LevelTree {
 
   isOpen(path: string): boolean {
     return this.#levels.has(path);
-  }
-
-  /** Whether the children of a znode are known. */
-  isRead(path: string): boolean {
-    return this.#levels.get(path)?.isRead === true;
   }
 
   /** The names of the children, if the znode is open. */
@@ -68,8 +63,7 @@ export class LevelTree {
     const depth = parent === undefined ? 1 : parent.depth + 1;
     const level: Level = { path, depth, names: [], isRead: false, fresh: new Set(), open: new Map() };
     this.#levels.set(path, level);
-    if (parent === undefined) this.#root = level;
-    else parent.open.set(nameOf(path), level);
+    parent?.open.set(nameOf(path), level);
   }
 
   /** Closes a znode and everything below it. */
@@ -78,8 +72,7 @@ export class LevelTree {
     if (level === undefined) return;
     for (const below of level.open.values()) this.close(below.path);
     this.#levels.delete(path);
-    if (path === "/") this.#root = null;
-    else this.#levels.get(parentOf(path))?.open.delete(nameOf(path));
+    this.#levels.get(parentOf(path))?.open.delete(nameOf(path));
   }
 
   /** Forgets all names. What was open stays so, and shows its children when they have been read again. */
@@ -93,7 +86,7 @@ export class LevelTree {
   setChildren(path: string, names: readonly string[]): void {
     const level = this.#levels.get(path);
     if (level === undefined) return;
-    level.fresh = level.isRead ? addedNames(level.names, names) : new Set();
+    if (level.isRead) level.fresh = new Set(names.filter((name) => indexOfName(level.names, name) === -1));
     level.names = names;
     level.isRead = true;
     for (const [name, below] of level.open) if (indexOfName(names, name) === -1) this.close(below.path);
@@ -102,17 +95,10 @@ export class LevelTree {
   /** Returns the rows from number `from` (0 is the root) to before number `to`. */
   rows(from: number, to: number): TreeRow[] {
     const rows: TreeRow[] = [];
+    const root = this.#levels.get("/");
     if (from <= 0 && to > 0)
-      rows.push({
-        path: "/",
-        name: "/",
-        depth: 1,
-        place: 1,
-        siblings: 1,
-        isOpen: this.#root !== null,
-        isNew: false,
-      });
-    if (this.#root !== null) collect(this.#root, 1, { from, to, rows });
+      rows.push({ path: "/", name: "/", depth: 1, place: 1, siblings: 1, isOpen: !!root, isNew: false });
+    if (root !== undefined) collect(root, 1, { from, to, rows });
     return rows;
   }
 
@@ -135,45 +121,30 @@ interface Part {
   readonly rows: TreeRow[];
 }
 
-/**
- * Adds those rows of a level that are in a part, if its first one has number `start`. Returns the next
- * number.
- */
-function collect(level: Level, start: number, part: Part): number {
-  const { names, open } = level;
+/** Adds the rows of a level that fall within a part. Its first row has number `start`. */
+function collect({ path, depth, names, fresh, open }: Level, start: number, part: Part): void {
   const opened = Array.from(open, ([name, below]) => ({ at: indexOfName(names, name), below }))
     .filter(({ at }) => at !== -1)
     .sort((a, b) => a.at - b.at);
-  let next = start;
-  let at = 0;
-  for (const { at: end, below } of [...opened, { at: names.length - 1, below: null }]) {
-    addRows(level, { at, end, next }, part);
-    next += end + 1 - at;
-    at = end + 1;
-    if (below === null) continue;
-    const after = next + rowsBelow(below);
-    if (after > part.from && next < part.to) collect(below, next, part);
-    next = after;
+  // Child `i` has row number `offset + i`. Each open child shifts those after it.
+  let offset = start;
+  let first = 0;
+  for (const { at: last, below } of [...opened, { at: names.length - 1, below: null }]) {
+    for (let i = Math.max(first, part.from - offset); i <= last && offset + i < part.to; i++)
+      part.rows.push({
+        path: childPath(path, names[i]),
+        name: names[i],
+        depth: depth + 1,
+        place: i + 1,
+        siblings: names.length,
+        isOpen: open.has(names[i]),
+        isNew: fresh.has(names[i]),
+      });
+    if (below === null) return;
+    first = last + 1;
+    collect(below, offset + first, part);
+    offset += rowsBelow(below);
   }
-  return next;
-}
-
-/** Adds the rows of the children `at` to `end`, the first of which has number `next`. */
-function addRows(
-  { path, depth, names, fresh, open }: Level,
-  { at, end, next }: { readonly at: number; readonly end: number; readonly next: number },
-  { from, to, rows }: Part,
-): void {
-  for (let i = Math.max(at, at + from - next); i <= end && next + i - at < to; i++)
-    rows.push({
-      path: childPath(path, names[i]),
-      name: names[i],
-      depth: depth + 1,
-      place: i + 1,
-      siblings: names.length,
-      isOpen: open.has(names[i]),
-      isNew: fresh.has(names[i]),
-    });
 }
 
 function rowsBelow({ names, open }: Level): number {
@@ -198,14 +169,4 @@ export function placeOfName(names: readonly string[], text: string): number {
     else high = middle;
   }
   return low;
-}
-
-function addedNames(before: readonly string[], after: readonly string[]): ReadonlySet<string> {
-  const added = new Set<string>();
-  let at = 0;
-  for (const name of after) {
-    while (at < before.length && before[at] < name) at += 1;
-    if (before[at] !== name) added.add(name);
-  }
-  return added;
 }

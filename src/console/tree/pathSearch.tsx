@@ -5,7 +5,7 @@ import { chooseZnode, focusChosen, partsOf } from "../pageRoute.ts";
 import { errorText } from "../../core/thrown.ts";
 import { nameText, childPath } from "../nameText.ts";
 import { connection, zk } from "../pageSession.ts";
-import { completionsOf, FolderNames } from "./completions.ts";
+import { completionsOf, watchNames } from "./completions.ts";
 
 const listId = "path-completions";
 
@@ -24,7 +24,7 @@ export function PathSearch(): JSX.Element {
   const found = useSignal<Completions | null>(null);
   const refusal = useSignal("");
   const field = useRef<HTMLInputElement>(null);
-  const folder = useRef<FolderNames>(null);
+  const folder = useRef<ReturnType<typeof watchNames>>(null);
   useSlashKey(field);
   const leaveFolder = (): void => {
     folder.current?.end();
@@ -38,9 +38,9 @@ export function PathSearch(): JSX.Element {
     refusal.value = "";
     const { above, begin } = splitPath(typed);
     if (typed === "" || zk.value === null) return void (found.value = null);
-    if (folder.current?.isOf(zk.value, above) !== true) {
+    if (folder.current?.zk !== zk.value || folder.current.path !== above) {
       leaveFolder();
-      folder.current = new FolderNames(zk.value, above);
+      folder.current = watchNames(zk.value, above);
     }
     const names = await folder.current.read();
     if (text.value === typed) found.value = { above, names: completionsOf(names, begin) };
@@ -53,13 +53,12 @@ export function PathSearch(): JSX.Element {
     chooseZnode(path);
     focusChosen();
   };
-  const pathOf = (index: number): string => {
-    const name = found.value?.names[index];
-    return name === undefined ? wholePath(text.value) : childPath(found.value?.above ?? "/", name);
-  };
+  const { names, above } = found.value ?? { names: [], above: "/" };
+  const pathOf = (index: number): string =>
+    index in names ? childPath(above, names[index]) : wholePath(text.value);
   const onKeyDown = (event: KeyboardEvent): void => {
     if (event.ctrlKey || event.metaKey || event.altKey || event.isComposing) return;
-    const count = found.value?.names.length ?? 0;
+    const count = names.length;
     if (event.key === "ArrowDown" && count > 0) chosen.value = (chosen.value + 1) % count;
     else if (event.key === "ArrowUp" && count > 0)
       chosen.value = (chosen.value <= 0 ? count : chosen.value) - 1;
@@ -72,7 +71,6 @@ export function PathSearch(): JSX.Element {
     event.preventDefault();
   };
 
-  const { names, above } = found.value ?? { names: [], above: "/" };
   return (
     <div class="tree-search">
       <input
@@ -105,14 +103,14 @@ export function PathSearch(): JSX.Element {
             aria-selected={i === chosen.value}
             onMouseDown={(event) => {
               event.preventDefault();
-              void goTo(childPath(above, name));
+              void goTo(pathOf(i));
             }}
           >
             {above !== "/" && <span>{nameText(above)}</span>}/{nameText(name)}
           </div>
         ))}
       </div>
-      <p role="alert" class={refusal.value === "" ? "unseen" : "tree-refusal"}>
+      <p role="alert" class={refusal.value === "" ? "unseen" : "note bad"}>
         {refusal.value}
       </p>
     </div>

@@ -1,4 +1,4 @@
-import { effect, signal, type ReadonlySignal, type Signal } from "@preact/signals";
+import { effect, signal, type Signal } from "@preact/signals";
 import type { Stat } from "../../../protocol/records/client.ts";
 import type { ZooKeeper } from "../../client/browser/browserClient.ts";
 import { keepReading } from "../followZnode.ts";
@@ -18,20 +18,19 @@ interface Followed {
 
 /** The znodes on the screen, by path. */
 const followed = new Map<string, Followed>();
-const unknown = signal<RowFacts | null>(null);
 /** Rows that pass by while somebody scrolls are not asked for. */
 const restMs = 60;
 let timer: ReturnType<typeof setTimeout> | undefined;
 let shown: readonly string[] = [];
 
-/** Returns what is known of a row: null until the server has answered. */
-export function factsOf(path: string): ReadonlySignal<RowFacts | null> {
-  return followed.get(path)?.facts ?? unknown;
-}
+/** Changes whenever `followed` does. */
+const settled = signal(0);
 
-const settledNow = signal(0);
-/** Changes when `factsOf` has signals for other rows. */
-export const settled: ReadonlySignal<number> = settledNow;
+/** Returns the stat of a row, or null until the server has responded. The caller subscribes to it. */
+export function factsOf(path: string): RowFacts | null {
+  void settled.value;
+  return followed.get(path)?.facts.value ?? null;
+}
 
 /** Takes the paths of the rows on the screen. Their facts are kept right from then on. */
 export function showRows(paths: readonly string[]): void {
@@ -53,7 +52,7 @@ function followShown(): void {
       followed.delete(path);
     }
   for (const path of paths) if (!followed.has(path)) followed.set(path, follow(session, path));
-  settledNow.value = settledNow.peek() + 1;
+  settled.value = settled.peek() + 1;
 }
 
 // The watches end with their session.

@@ -35,7 +35,7 @@ export function onTreeKey(event: KeyboardEvent, path: string, pageRows: number):
       return chooseRow(tree.rowCount - 1);
     case "ArrowRight":
       if (tree.isOpen(path)) return tree.childrenOf(path).length > 0 && chooseRow(index + 1);
-      void openZnode(path);
+      openZnode(path);
       return true;
     case "ArrowLeft":
       if (tree.childrenOf(path).length > 0 && path !== "/") closeZnode(path);
@@ -84,7 +84,7 @@ export function markUpTo(path: string): void {
 /** Opens a closed znode, and closes an open one. */
 export function toggle(path: string): void {
   if (tree.isOpen(path)) closeZnode(path);
-  else void openZnode(path);
+  else openZnode(path);
 }
 
 function chooseRow(index: number): boolean {

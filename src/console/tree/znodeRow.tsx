@@ -4,7 +4,7 @@ import { chooseZnode } from "../pageRoute.ts";
 import { nameText } from "../nameText.ts";
 import type { TreeRow } from "./levelTree.ts";
 import { refusalOf } from "./openZnodes.ts";
-import { factsOf, settled } from "./rowFacts.ts";
+import { factsOf } from "./rowFacts.ts";
 import { markUpTo, toggle } from "./treeKeys.ts";
 
 interface RowProps {
@@ -18,11 +18,10 @@ interface RowProps {
 
 /** A znode in the tree. Its name is what it says aloud, so all else in the row is hidden from screen readers. */
 export function ZnodeRow({ row, index, isChosen, isActive }: RowProps): JSX.Element {
-  void settled.value;
   const { path, name, depth, place, siblings, isOpen, isNew } = row;
-  const facts = factsOf(path).value;
+  const facts = factsOf(path);
   const children = facts?.stat.numChildren ?? 0;
-  const isEphemeral = facts !== null && facts.stat.ephemeralOwner > 0n;
+  const isEphemeral = facts !== null && facts.stat.ephemeralOwner !== 0n;
   const canOpen = children > 0 || (isOpen && facts === null);
   const refusal = isOpen ? refusalOf(path) : undefined;
   const isMarked = marks.value.has(path);

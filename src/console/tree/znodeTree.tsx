@@ -1,10 +1,11 @@
 import type { JSX } from "preact";
 import { useEffect, useLayoutEffect, useRef } from "preact/hooks";
+import { pathsAbove } from "../../core/changes/znodeWalk.ts";
 import { chosenPath, focusChosen } from "../pageRoute.ts";
 import { parentOf } from "../nameText.ts";
 import { useSight } from "../useSight.ts";
 import type { TreeRow } from "./levelTree.ts";
-import { openWayTo, openZnode, revision, tree } from "./openZnodes.ts";
+import { openZnode, revision, tree } from "./openZnodes.ts";
 import { showRows } from "./rowFacts.ts";
 import { onTreeKey } from "./treeKeys.ts";
 import { ZnodeRow } from "./znodeRow.tsx";
@@ -24,13 +25,15 @@ export function ZnodeTree(): JSX.Element {
   const active = activeRow(path);
   const activeIndex = tree.indexOf(active.path);
 
-  useEffect(() => void openZnode("/"), []);
-  useEffect(() => void openWayTo(path), [path]);
+  useEffect(() => openZnode("/"), []);
+  useEffect(() => pathsAbove(path).forEach(openZnode), [path]);
   useEffect(() => showRows(rows.map((row) => row.path)));
   // The chosen row comes into view when it is another one, and when its way has been opened.
   useLayoutEffect(() => {
     const element = box.current;
-    if (element !== null) bringIntoView(element, activeIndex, rowPx);
+    if (element === null) return;
+    const rowTop = activeIndex * rowPx;
+    element.scrollTop = Math.min(rowTop, Math.max(element.scrollTop, rowTop + rowPx - element.clientHeight));
   }, [active.path, active.path === path, rowPx]);
   // The row with the keyboard may have gone, or have been moved in the document, which takes the keyboard away.
   const hadKeyboard = box.current?.contains(document.activeElement) === true;
@@ -41,7 +44,6 @@ export function ZnodeTree(): JSX.Element {
   const onKeyDown = (event: KeyboardEvent): void => {
     if (onTreeKey(event, active.path, Math.floor(height / rowPx) - 1)) event.preventDefault();
   };
-  const isBeyond = (row: TreeRow): boolean => rows.every((shown) => shown.path !== row.path);
   return (
     <div class="tree-box" ref={box}>
       <div
@@ -52,7 +54,7 @@ export function ZnodeTree(): JSX.Element {
         style={{ "--count": tree.rowCount }}
         onKeyDown={onKeyDown}
       >
-        {(isBeyond(active) ? [...rows, active] : rows).map((row, i) => (
+        {(activeIndex >= first && activeIndex < last ? rows : [...rows, active]).map((row, i) => (
           <ZnodeRow
             key={row.path}
             row={row}
@@ -71,11 +73,4 @@ function activeRow(path: string): TreeRow {
   const index = tree.indexOf(path);
   const [row] = index === -1 ? [] : tree.rows(index, index + 1);
   return row ?? activeRow(parentOf(path));
-}
-
-function bringIntoView(box: HTMLElement, index: number, rowPx: number): void {
-  const rowTop = index * rowPx;
-  const { scrollTop, clientHeight } = box;
-  if (rowTop < scrollTop) box.scrollTop = rowTop;
-  else if (rowTop + rowPx > scrollTop + clientHeight) box.scrollTop = rowTop + rowPx - clientHeight;
 }

@@ -7,24 +7,17 @@ import { nameText, childPath } from "../nameText.ts";
 import { login } from "../pageSession.ts";
 import type { Submission } from "../submission.tsx";
 
-const kinds: readonly (readonly [CreateModeName, string])[] = [
-  ["persistent", "Persistent"],
-  ["persistent-sequential", "Persistent sequential"],
-  ["ephemeral", "Ephemeral (ends with this page's session)"],
-  ["container", "Container (deleted after its last child)"],
-];
-
 /** Creates a child znode, and navigates to it. */
 export function CreateDialog({ parent, onClose }: { parent: string; onClose: () => void }): JSX.Element {
   const typed = useSignal("");
-  const create = async (form: FormData, signal: AbortSignal, submission: Submission): Promise<void> => {
+  const create = async (form: FormData, submission: Submission): Promise<void> => {
     const field = (name: string): string => String(form.get(name) ?? "");
     const name = field("name").replace(/^\/+|\/+$/g, "");
-    const mode = kinds.find(([kind]) => kind === field("kind"))?.[0] ?? "persistent";
+    const mode = field("mode") as CreateModeName;
     if (name === "" && mode !== "persistent-sequential") throw new Error("Enter a name");
     const acl = field("access") === "creator" ? "creator" : "open";
     const session = await submission.connect();
-    const options = { mode, acl, parents: true, signal } as const;
+    const options = { mode, acl, parents: true, signal: submission.signal } as const;
     chooseZnode(await submission.track(session.create(childPath(parent, name), field("data"), options)));
   };
   return (
@@ -51,12 +44,11 @@ export function CreateDialog({ parent, onClose }: { parent: string; onClose: () 
       </label>
       <label>
         Type
-        <select name="kind">
-          {kinds.map(([kind, words]) => (
-            <option key={kind} value={kind}>
-              {words}
-            </option>
-          ))}
+        <select name="mode">
+          <option value="persistent">Persistent</option>
+          <option value="persistent-sequential">Persistent sequential</option>
+          <option value="ephemeral">Ephemeral (ends with this page's session)</option>
+          <option value="container">Container (deleted after its last child)</option>
         </select>
       </label>
       <label>

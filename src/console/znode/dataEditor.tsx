@@ -1,4 +1,4 @@
-import { signal, type ReadonlySignal } from "@preact/signals";
+import { signal } from "@preact/signals";
 import type { JSX } from "preact";
 import { useLayoutEffect, useRef } from "preact/hooks";
 import type { Stat } from "../../../protocol/records/client.ts";
@@ -21,31 +21,25 @@ interface Draft {
   readonly isPacked: boolean;
 }
 
-const draftsNow = signal<ReadonlyMap<string, Draft>>(new Map());
-
-/** Changes that are not saved yet, by path. They wait while another znode is shown. */
-export const drafts: ReadonlySignal<ReadonlyMap<string, Draft>> = draftsNow;
+/** Unsaved edits by path. They survive navigation. */
+export const drafts = signal<ReadonlyMap<string, Draft>>(new Map());
 
 export function keepDraft(path: string, draft: Draft): void {
-  draftsNow.value = new Map(draftsNow.value).set(path, draft);
+  drafts.value = new Map(drafts.value).set(path, draft);
 }
 
 function dropDraft(path: string): void {
-  const others = new Map(draftsNow.value);
+  const others = new Map(drafts.value);
   others.delete(path);
-  draftsNow.value = others;
+  drafts.value = others;
 }
 
 /** Saves a draft unless the znode changed since the edit began. */
-async function saveDraft(
-  path: string,
-  draft: Draft,
-  signal: AbortSignal,
-  submission: Submission,
-): Promise<void> {
+async function saveDraft(path: string, draft: Draft, submission: Submission): Promise<void> {
   const { text, form, before, stat, isPacked } = draft;
   const data = dataOfText(text, form, before);
   const stored = isPacked ? await bytesIn(await packed(new Blob([data.slice()]))) : data;
+  const { signal } = submission;
   const session = await submission.connect();
   // The znode may have been recreated with the same version during an outage.
   if ((await session.exists(path, { signal }))?.mzxid !== stat.mzxid)
@@ -74,11 +68,14 @@ export function DataEditor({ path, draft, data, stat }: DataEditorProps): JSX.El
   useLayoutEffect(() => {
     if (document.activeElement === document.body) box.current?.querySelector("textarea")?.focus();
   }, [isOld]);
-  const change = (field: string): void =>
+  const change = (field: string): void => {
+    // A pending save has the previous text.
+    submission.cancel();
     keepDraft(path, { ...draft, text: changedText(draft.text, field, firstLineEnd(draft.before)) });
+  };
   const save = (event: Event): void => {
     event.preventDefault();
-    if (!isOld) void submission.run((signal) => saveDraft(path, draft, signal, submission));
+    if (!isOld) void submission.run(() => saveDraft(path, draft, submission));
   };
   const onKeyDown = (event: KeyboardEvent): void => {
     if (event.key === "Enter" && (event.ctrlKey || event.metaKey)) save(event);

@@ -3,6 +3,7 @@ import { visibleText } from "../../core/visibleText.ts";
 import { isJson, lineLayoutOf, writeJson } from "./jsonText.ts";
 import { fieldText } from "./lineEnds.ts";
 import { rasterImageOf } from "./rasterImage.ts";
+import { hasMoreLines } from "./textParts.ts";
 
 /** Ways to look at the data of a znode. */
 export type DataForm = "text" | "json" | "hex" | "image";
@@ -16,7 +17,7 @@ const fieldLinesMax = 50_000;
 const jsonLinesMax = 5000;
 
 /** Returns the data as text, or null if they are no UTF-8. */
-export function textOf(bytes: Uint8Array): string | null {
+function textOf(bytes: Uint8Array): string | null {
   try {
     return new TextDecoder("utf-8", { fatal: true, ignoreBOM: true }).decode(bytes);
   } catch {
@@ -53,17 +54,16 @@ export function shownData(bytes: Uint8Array, form: DataForm): ShownData {
 
 /** Returns lines of an offset, 16 bytes, and the ASCII characters among them. */
 function hexDump(bytes: Uint8Array): string {
-  const lines: string[] = [];
-  for (let at = 0; at < bytes.length; at += bytesPerLine) {
-    const line = bytes.subarray(at, at + bytesPerLine);
-    const letters = Array.from(line, (byte) =>
-      byte >= 0x20 && byte < 0x7f ? String.fromCharCode(byte) : "·",
-    );
-    lines.push(
-      `${at.toString(16).padStart(6, "0")}  ${hexOf(line).padEnd(3 * bytesPerLine)} ${letters.join("")}`,
-    );
-  }
+  const lines = splitLines(bytes).map((line, i) => {
+    const letters = String.fromCharCode(...line).replace(/[^ -~]/g, "·");
+    return `${(i * bytesPerLine).toString(16).padStart(6, "0")}  ${hexOf(line).padEnd(3 * bytesPerLine)} ${letters}`;
+  });
   return lines.join("\n");
+}
+
+function splitLines(bytes: Uint8Array): Uint8Array[] {
+  const length = Math.ceil(bytes.length / bytesPerLine);
+  return Array.from({ length }, (_, i) => bytes.subarray(i * bytesPerLine, (i + 1) * bytesPerLine));
 }
 
 function hexOf(bytes: Uint8Array): string {
@@ -84,26 +84,12 @@ export function editRefusal(bytes: Uint8Array, form: DataForm): string | null {
 /** Returns data as somebody can change them in a field for text, or null if `editRefusal` has a reason. */
 export function editableData(bytes: Uint8Array, form: DataForm): string | null {
   if (editRefusal(bytes, form) !== null) return null;
-  if (form === "hex") {
-    const lines = Array.from({ length: Math.ceil(bytes.length / bytesPerLine) }, (_, i) =>
-      hexOf(bytes.subarray(i * bytesPerLine, (i + 1) * bytesPerLine)),
-    );
-    return lines.join("\n");
-  }
+  if (form === "hex") return splitLines(bytes).map(hexOf).join("\n");
   const text = textOf(bytes) ?? "";
   // A single line can be written as it was. Whoever has chosen other lines and spaces keeps them.
   if (form !== "json" || lineLayoutOf(text.trim()) === null) return text;
   const lines = writeJson(text, "lines");
   return hasMoreLines(lines, jsonLinesMax) ? text : lines;
-}
-
-function hasMoreLines(text: string, count: number): boolean {
-  let at = -1;
-  for (let lines = 1; lines <= count; lines++) {
-    at = text.indexOf("\n", at + 1);
-    if (at === -1) return false;
-  }
-  return true;
 }
 
 /**

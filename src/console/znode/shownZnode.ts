@@ -1,4 +1,4 @@
-import { effect, signal, type ReadonlySignal } from "@preact/signals";
+import { effect, signal } from "@preact/signals";
 import type { Stat } from "../../../protocol/records/client.ts";
 import type { AclEntry, ZooKeeper } from "../../client/browser/browserClient.ts";
 import { limitsPath, statsPath } from "../../core/tree/quota/quotaPaths.ts";
@@ -33,19 +33,17 @@ export interface ShownZnode {
 /** No watch tells of a new ACL, or of how much of a quota is used. */
 const unwatchedMs = 5000;
 
-const shownNow = signal<ShownZnode | null>(null);
-
 /**
  * The znode that the address names, as it is now: a watch keeps it right. While another one is being read, it
  * is still the former.
  */
-export const shownZnode: ReadonlySignal<ShownZnode | null> = shownNow;
+export const shownZnode = signal<ShownZnode | null>(null);
 
 /** Shows what the page has written itself, without waiting for the watch. */
 export function showSaved(path: string, content: Content, stat: Stat): void {
-  const now = shownNow.value;
+  const now = shownZnode.value;
   if (now?.path === path && (now.stat === null || now.stat.mzxid < stat.mzxid))
-    shownNow.value = { ...now, ...content, stat };
+    shownZnode.value = { ...now, ...content, stat };
 }
 
 /** Follows the address while the tree is shown. Returns a function that ends it. */
@@ -54,12 +52,12 @@ export function followChosen(): () => void {
     const session = zk.value;
     const path = chosenPath.value;
     // Somebody has logged out, and the next reader may not know these data.
-    if (session === null) return void (shownNow.value = null);
+    if (session === null) return void (shownZnode.value = null);
     let isCurrent = true;
     let known: ShownZnode | null = null;
     const reading = keepReading(session, path, async () => {
       known = await readZnode(session, path, known);
-      if (isCurrent) shownNow.value = known;
+      if (isCurrent) shownZnode.value = known;
     });
     const timer = setInterval(() => reading.again(), unwatchedMs);
     return () => {

@@ -4,8 +4,10 @@ const linesMax = 2000;
 
 /** Whether a text would hold the page if all of it was laid out. */
 export function isLong(text: string): boolean {
-  return text.length > charactersMax || partsOf(text, linesMax).length > 1;
+  return text.length > charactersMax || hasMoreLines(text, linesMax);
 }
+
+export const hasMoreLines = (text: string, count: number): boolean => partsOf(text, count).length > 1;
 
 /** Cuts a text after each `count` lines. The ends of lines stay in the parts. */
 export function partsOf(text: string, count: number): string[] {

@@ -14,13 +14,7 @@ import { AclButton } from "../chores/choreButtons.tsx";
 import { permissionWords, whoWords } from "../chores/lostAccess.ts";
 
 /** The stat, ACL, quota and watches of a znode. */
-export function ZnodeFacts({
-  znode,
-  stat,
-}: {
-  readonly znode: ShownZnode;
-  readonly stat: Stat;
-}): JSX.Element {
+export function ZnodeFacts({ znode, stat }: { znode: ShownZnode; stat: Stat }): JSX.Element {
   const { path, acl, quota } = znode;
   return (
     <div class="znode-facts">
@@ -56,13 +50,7 @@ export function ZnodeFacts({
   );
 }
 
-function Fact({
-  name,
-  children,
-}: {
-  readonly name: string;
-  readonly children: ComponentChildren;
-}): JSX.Element {
+function Fact({ name, children }: { name: string; children: ComponentChildren }): JSX.Element {
   return (
     <>
       <dt>{name}</dt>
@@ -145,12 +133,7 @@ function Quota({ quota: { limits, used } }: { quota: NonNullable<ShownZnode["quo
 }
 
 const watchersMs = 3000;
-const waitsWords = {
-  data: "data",
-  children: "children",
-  all: "data and children",
-  below: "recursive",
-} as const;
+const waitsWords = { data: "data", children: "children", all: "data and children", below: "recursive" };
 
 /** Who watches the znode, on all members that can be asked. */
 function Watchers({ path }: { readonly path: string }): JSX.Element | null {

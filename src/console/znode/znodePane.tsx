@@ -1,7 +1,7 @@
 import { useSignal } from "@preact/signals";
 import type { JSX } from "preact";
 import { useEffect } from "preact/hooks";
-import { ChoreButtons, MarkedBar } from "../chores/choreButtons.tsx";
+import { ChoreBar } from "../chores/choreButtons.tsx";
 import { place } from "../pagePlace.ts";
 import { chosenPath, hrefOfZnode, partsOf } from "../pageRoute.ts";
 import { nameText } from "../nameText.ts";
@@ -21,14 +21,14 @@ export function ZnodePane(): JSX.Element {
   const exists = znode?.isMissing === false;
   return (
     <section class="znode-pane" aria-label="Znode">
-      <MarkedBar />
+      <ChoreBar />
       <header class="znode-row">
         {(isWaiting || znode !== null) && <PathLinks path={znode?.path ?? chosen} />}
         {exists && !place.value.isReadOnly && <CreateButton path={znode.path} />}
       </header>
       {isWaiting && <p class="note">This znode will load once the console is connected.</p>}
       {znode?.isMissing && <p class="note">{nameText(znode.path)} does not exist.</p>}
-      {exists && <ChoreButtons path={znode.path} />}
+      {exists && <ChoreBar path={znode.path} />}
       {exists && <Body znode={znode} />}
     </section>
   );
@@ -60,7 +60,7 @@ function PathLinks({ path }: { readonly path: string }): JSX.Element {
         const href = hrefOfZnode(`/${parts.slice(0, i + 1).join("/")}`);
         return (
           <span key={href}>
-            {i > 0 && <i>/</i>}
+            {i > 0 && "/"}
             <a href={href} aria-current={i === parts.length - 1 ? "location" : undefined}>
               {nameText(part)}
             </a>
