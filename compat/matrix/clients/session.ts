@@ -219,8 +219,9 @@ export class Session {
   }
 
   #watchedPaths(kind: Watch["kind"]): Buffer {
-    const paths = [...this.#watches].filter((watch) => watch.kind === kind).map(({ path }) => text(path));
-    return Buffer.concat([int(paths.length), ...paths]);
+    // Like a library, it names each path once. A server sends an event for each entry of the list.
+    const paths = new Set([...this.#watches].filter((watch) => watch.kind === kind).map(({ path }) => path));
+    return Buffer.concat([int(paths.size), ...[...paths].map((path) => text(path))]);
   }
 
   async #listen(link: RawClient): Promise<void> {
