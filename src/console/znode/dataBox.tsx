@@ -70,7 +70,7 @@ export function DataBox({ path, data, stat, gzip }: DataBoxProps): JSX.Element {
     if (text !== null) keepDraft(path, { form, text, before: data, stat, isPacked: gzip === "unpacked" });
   };
   return (
-    <div class="znode-card data-box">
+    <div class="panel data-box">
       <header>
         <h3>Data</h3>
         <span class="data-size faint">

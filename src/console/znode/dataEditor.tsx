@@ -81,7 +81,7 @@ export function DataEditor({ path, draft, data, stat }: DataEditorProps): JSX.El
     if (event.key === "Enter" && (event.ctrlKey || event.metaKey)) save(event);
   };
   return (
-    <form class="znode-card data-box" aria-label="Editor" ref={box} onKeyDown={onKeyDown} onSubmit={save}>
+    <form class="panel data-box" aria-label="Editor" ref={box} onKeyDown={onKeyDown} onSubmit={save}>
       <header>
         <h3>Edit data</h3>
         <span class="data-size faint">{draft.isPacked && "saved as gzip"}</span>

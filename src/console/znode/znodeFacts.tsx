@@ -18,7 +18,7 @@ export function ZnodeFacts({ znode, stat }: { znode: ShownZnode; stat: Stat }): 
   const { path, acl, quota } = znode;
   return (
     <div class="znode-facts">
-      <section class="znode-card">
+      <section class="panel">
         <header>
           <h3>Details</h3>
         </header>
@@ -39,7 +39,7 @@ export function ZnodeFacts({ znode, stat }: { znode: ShownZnode; stat: Stat }): 
           <Watchers path={path} />
         </dl>
       </section>
-      <section class="znode-card">
+      <section class="panel">
         <header>
           <h3>ACL</h3>
           {typeof acl !== "string" && <AclButton path={path} acl={acl} />}
