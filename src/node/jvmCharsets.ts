@@ -6,24 +6,23 @@ type Sequence = readonly (readonly [number, number])[];
 
 const lead = [0x81, 0xfe] as const;
 const digit = [0x30, 0x39] as const;
+const euc = [0xa1, 0xfe] as const;
 const oneByte: Sequence = [[0x80, 0xff]];
 const twoBytes: Sequence = [lead, [0x40, 0xfe]];
 
-/** Node only decodes legacy charsets, so the encoder inverts the decoder on first use. */
-function fromDecoder(name: string, label = name, sequences = [oneByte]): JvmCharset {
-  let codes: Map<number, number> | undefined;
-  const decode = (bytes: Uint8Array): string => {
-    const decoder = new TextDecoder(label);
-    // Without `stream`, some versions of Node decode windows-1252 as ISO-8859-1.
-    const text = decoder.decode(bytes, { stream: true }) + decoder.decode();
-    // Node decodes the unassigned bytes of a Windows charset as control characters.
-    return label.startsWith("windows-") ? text.replace(/[\x80-\x9f]/g, "\ufffd") : text;
-  };
-  return { name, decode, encodeUnit: (unit) => (codes ??= invert(decode, sequences)).get(unit) };
+/** UTF-16 units by the bytes that encode them, as a big-endian number. */
+type Table = Map<number, number>;
+
+function decodeWith(label: string, bytes: Uint8Array): string {
+  const decoder = new TextDecoder(label);
+  // Without `stream`, some versions of Node decode windows-1252 as ISO-8859-1.
+  const text = decoder.decode(bytes, { stream: true }) + decoder.decode();
+  // Node decodes the unassigned bytes of a Windows charset as control characters.
+  return label.startsWith("windows-") ? text.replace(/[\x80-\x9f]/g, "\ufffd") : text;
 }
 
-function invert(decode: JvmCharset["decode"], sequences: readonly Sequence[]): Map<number, number> {
-  const codes = new Map<number, number>();
+function buildTable(label: string, sequences: readonly Sequence[]): Table {
+  const table: Table = new Map();
   for (const sequence of sequences) {
     let candidates = [0];
     for (const [low, high] of sequence)
@@ -34,11 +33,86 @@ function invert(decode: JvmCharset["decode"], sequences: readonly Sequence[]): M
     const stride = sequence.length + 1;
     const bytes = Buffer.alloc(candidates.length * stride, "\n");
     for (const [i, code] of candidates.entries()) bytes.writeUIntBE(code, i * stride, sequence.length);
-    for (const [i, text] of decode(bytes).split("\n").entries())
-      if (text.length === 1 && text !== "\ufffd" && !codes.has(text.charCodeAt(0)))
-        codes.set(text.charCodeAt(0), candidates[i]);
+    for (const [i, text] of decodeWith(label, bytes).split("\n").entries())
+      if (text.length === 1 && text !== "\ufffd" && (text >= "\xa0" || sequences.length === 1))
+        table.set(candidates[i], text.charCodeAt(0));
   }
-  return codes;
+  return table;
+}
+
+/** Node only decodes legacy charsets, so the encoder inverts the table on first use. The first code wins. */
+function createEncoder(getTable: () => Table): JvmCharset["encodeUnit"] {
+  let codes: Table | undefined;
+  return (unit) =>
+    (codes ??= new Map([...getTable()].reverse().map(([code, each]) => [each, code]))).get(unit);
+}
+
+function fromDecoder(name: string, label = name, sequences = [oneByte]): JvmCharset {
+  const encodeUnit = createEncoder(() => buildTable(label, sequences));
+  return { name, encodeUnit, decode: (bytes) => decodeWith(label, bytes) };
+}
+
+/**
+ * Returns a multi-byte charset that handles malformed input as Java does. This matters because clients send
+ * passwords in UTF-8.
+ *
+ * @param overrides Runs of characters, by their first code, in which Java's table differs from Node's.
+ * @param extensions Ranges of codes that Java lacks. If given, Java lacks the private use area too.
+ */
+function multiByte(
+  name: string,
+  label: string,
+  sequences: readonly Sequence[],
+  overrides: Readonly<Record<number, string>> = {},
+  extensions?: Sequence,
+): JvmCharset {
+  const table: Table = new Map();
+  const leadBytes = new Set<number>();
+  const getTable = (): Table => {
+    if (table.size > 0) return table;
+    for (const [code, unit] of buildTable(label, sequences)) {
+      const isPrivate = unit >= 0xe000 && unit <= 0xf8ff;
+      if (extensions && (isPrivate || extensions.some(([low, high]) => code >= low && code <= high)))
+        continue;
+      table.set(code, unit);
+      leadBytes.add(code >> 8);
+    }
+    for (const [code, run] of Object.entries(overrides))
+      for (let i = 0; i < run.length; i++) table.set(Number(code) + i, run.charCodeAt(i));
+    return table;
+  };
+  const decodeSingle = (byte: number): number | undefined => (byte < 0x80 ? byte : getTable().get(byte));
+  const decode = (bytes: Uint8Array): string => {
+    // Throws if Node lacks the charset.
+    let text = decodeWith(label, bytes.subarray(0, 0));
+    for (let i = 0; i < bytes.length;) {
+      const first = bytes[i++];
+      let unit = decodeSingle(first);
+      if (unit === undefined && i < bytes.length) {
+        const second = bytes[i++];
+        unit = table.get(first * 256 + second);
+        // Java's EUC_JP always consumes a whole sequence. Its DoubleByte keeps a byte that can start one.
+        if (label === "euc-jp") {
+          if (first === 0x8f) unit = table.get(0x8f0000 + second * 256 + bytes[i++]);
+        } else if (
+          unit === undefined &&
+          (!leadBytes.has(first) || leadBytes.has(second) || decodeSingle(second) !== undefined)
+        )
+          i--;
+      }
+      text += String.fromCharCode(unit ?? 0xfffd);
+    }
+    return text;
+  };
+  return { name, decode, encodeUnit: createEncoder(getTable) };
+}
+
+/** Java replaces a malformed sequence as a whole, while Node keeps its ASCII bytes. */
+function decodeGb18030(bytes: Uint8Array): string {
+  const sequences =
+    /([\x81-\xfe](?:[@-~\x80-\xfe]|\d[\x81-\xfe]\d))|[\x81-\xfe](?:\d[\x81-\xfe]?.?|[:-?\x7f\xff])?|\x80/gs;
+  const text = latin1.decode(bytes).replace(sequences, (_, valid?: string) => valid ?? "\xff");
+  return decodeWith("gb18030", Buffer.from(text, "latin1"));
 }
 
 const latin1: JvmCharset = {
@@ -76,26 +150,94 @@ export function legacyCharsets(): readonly JvmCharset[] {
     fromDecoder("KOI8-R"),
     fromDecoder("KOI8-U"),
     fromDecoder("x-windows-874", "windows-874"),
-    fromDecoder("GBK", "gbk", [oneByte, twoBytes]),
-    fromDecoder("GB18030", "gb18030", [twoBytes, [[0x81, 0x84], digit, lead, digit]]),
-    // The omitted first bytes are vendor extensions with duplicates, to which Java does not encode.
-    fromDecoder("windows-31j", "shift_jis", [oneByte, withLead(0x81, 0xec), withLead(0xfa, 0xfc)]),
-    fromDecoder("EUC-JP", "euc-jp", [withLead(0x8e, 0xf4), [[0x8f, 0x8f], lead, lead]]),
-    fromDecoder("EUC-KR", "euc-kr", [twoBytes]),
-    fromDecoder("Big5", "big5", [twoBytes]),
+    multiByte("TIS-620", "windows-874", [oneByte], {}, [[0x80, 0x9f]]),
+    multiByte("GBK", "gbk", [twoBytes], { 0xa2e3: "€", 0xa892: "♁" }),
+    multiByte("x-mswin-936", "gbk", [oneByte, twoBytes]),
+    multiByte("GB2312", "gbk", [[euc, euc]], { 0xa1a4: "・", 0xa1aa: "―" }, [
+      [0xa2a1, 0xa2b0],
+      [0xa2e3, 0xa2e3],
+      [0xa6d9, 0xa6fe],
+      [0xa8bb, 0xa8c4],
+      [0xf8a1, 0xfefe],
+    ]),
+    {
+      ...fromDecoder("GB18030", "gb18030", [twoBytes, [[0x81, 0x84], digit, lead, digit]]),
+      decode: decodeGb18030,
+    },
+    // The last range has duplicates, to which Java does not encode.
+    multiByte("windows-31j", "shift_jis", [
+      oneByte,
+      withLead(0x81, 0xec),
+      withLead(0xfa, 0xfc),
+      withLead(0xed, 0xf9),
+    ]),
+    multiByte(
+      "Shift_JIS",
+      "shift_jis",
+      [oneByte, withLead(0x81, 0xea)],
+      { 0x815c: "—", 0x8160: "〜‖", 0x817c: "−", 0x8191: "¢£", 0x81ca: "¬" },
+      [[0x8740, 0x87fc]],
+    ),
+    multiByte(
+      "EUC-JP",
+      "euc-jp",
+      [withLead(0x8e, 0xf4), [[0x8f, 0x8f], [0xa1, 0xed], euc]],
+      { 0xa1bd: "—", 0xa1c1: "〜‖", 0xa1dd: "−", 0xa1f1: "¢£", 0xa2cc: "¬" },
+      [
+        [0x8ee0, 0x8efe],
+        [0xada1, 0xadfe],
+      ],
+    ),
+    multiByte("EUC-KR", "euc-kr", [[euc, euc]], { 0xa2e6: "€®㉾" }, []),
+    multiByte("x-windows-950", "big5", [twoBytes]),
+    multiByte(
+      "Big5",
+      "big5",
+      [withLead(0xa1, 0xf9)],
+      {
+        0xa145: "•",
+        0xa14e: "､",
+        0xa1c2: "‾",
+        0xa1e3: "∼",
+        0xa1f2: "♁☉",
+        0xa241: "／＼",
+        0xa244: "¥",
+        0xa246: "¢£",
+      },
+      [
+        [0xa3e1, 0xa3e1],
+        [0xf9d6, 0xf9fe],
+      ],
+    ),
   ].filter(isSupported);
   return charsets;
 }
 
+/** Charsets for which Node lacks a table, each with the closest one. Keys are normalized names. */
+const substitutes = new Map([
+  ["949", "euckr"],
+  ["big5hkscs", "big5"],
+  ["eucjplinux", "eucjp"],
+]);
+
+function normalize(name: string): string {
+  return name
+    .toLowerCase()
+    .replace(/^(x-)?(windows|mswin|cp|ms)|^x-|^iso|[^a-z\d]/g, "")
+    .replace(/^latin1$/, "88591")
+    .replace(/^932$/, "31j")
+    .replace(/^sjis$/, "shiftjis")
+    .replace(/^euccn$/, "gb2312");
+}
+
+/** Whether `findCharset` returns a table that lacks whole ranges of this charset's characters. */
+export function isApproximated(name: string): boolean {
+  return /^(949|big5.*|eucjplinux)$/.test(normalize(name));
+}
+
 /** Returns the charset with this Java name or usual alias; undefined for UTF-8 and for unknown charsets. */
 export function findCharset(name: string): JvmCharset | undefined {
-  const normalize = (text: string): string =>
-    text
-      .toLowerCase()
-      .replace(/^(x-)?(windows|cp|ms)|[^a-z\d]/g, "")
-      .replace(/^latin1$/, "iso88591")
-      .replace(/^(932|sjis|shiftjis)$/, "31j");
-  const key = normalize(name);
+  const key = substitutes.get(normalize(name)) ?? normalize(name);
   if (key === "utf8") return undefined;
   if (/^((us)?ascii|ansix341968)$/.test(key)) return usAscii;
   return legacyCharsets().find((charset) => normalize(charset.name) === key);

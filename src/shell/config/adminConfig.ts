@@ -108,10 +108,10 @@ function consoleUrls(settings: Settings): readonly string[] {
   return [];
 }
 
-/** Returns the names of `admin.hostNames`. A port behind a name does not matter, so it is left out. */
+/** Returns the names of `admin.hostNames`. As in requests, a trailing dot and a port are ignored. */
 export function hostNames(settings: Settings): readonly string[] {
   const names = (settings.text("admin.hostNames") ?? "").toLowerCase().split(",");
-  return names.map((name) => name.trim().replace(/:\d+$/, "")).filter((name) => name !== "");
+  return names.map((name) => name.trim().replace(/\.?(:\d+)?$/, "")).filter((name) => name !== "");
 }
 
 /** Returns the path without a slash at its end. */

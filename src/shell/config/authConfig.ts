@@ -1,4 +1,4 @@
-import { findCharset } from "../../node/jvmCharsets.ts";
+import { findCharset, isApproximated } from "../../node/jvmCharsets.ts";
 import { describe, type Settings } from "./typedValues.ts";
 
 /** Authentication schemes that exist here. */
@@ -82,12 +82,13 @@ export function buildAuth(settings: Settings, ports: CertificatePorts): AuthConf
 function fileEncoding(settings: Settings): string | undefined {
   const found = settings.properties.get("file.encoding");
   if (found === undefined || /^utf-?8$/i.test(found.value)) return undefined;
-  if (findCharset(found.value) !== undefined) return found.value;
-  settings.notices.warn(
-    `${describe("file.encoding", found)}: unknown charset, so digest credentials are decoded as UTF-8`,
-    "use a name such as US-ASCII, ISO-8859-1 or windows-1252",
-  );
-  return undefined;
+  const isKnown = findCharset(found.value) !== undefined;
+  if (!isKnown || isApproximated(found.value))
+    settings.notices.warn(
+      `${found.origin}: the charset "${found.value}" is ${isKnown ? "only partly supported" : "unknown, so UTF-8 is used"}`,
+      'non-ASCII digest credentials may not match their ACLs; see "JVM charsets" in docs/operating.md',
+    );
+  return isKnown ? found.value : undefined;
 }
 
 /**

@@ -47,6 +47,7 @@ export function compareSettings(apache: ApacheServer, zabra: LoadedConfig): Comp
     ...[...apache.jaasProperties].map(([name, value]) => compareJaasProperty(name, value, zabra)),
     ...apache.jvmOptions.map(checkAgent),
     compareCharset(apache, zabra),
+    compareKrb5Config(zabra),
     compareHeap(apache.heapBytes, zabra.config.memoryLimit?.bytes ?? null),
   ];
   return { compared: names.size, differences: differences.filter((notice) => notice !== null) };
@@ -182,6 +183,17 @@ function compareCharset({ settings, jvmOptions, locale }: ApacheServer, zabra: L
     isChosen ? "error" : "warn",
     `file.encoding differs: Apache ZooKeeper uses ${apache}, Zabra would use ${own}`,
     `for non-ASCII passwords, set -Dfile.encoding=${apache} in SERVER_JVMFLAGS in java.env; ${advice}`,
+  );
+}
+
+/** The system's Kerberos library reads KRB5_CONFIG, which Java ignores. */
+function compareKrb5Config({ config }: LoadedConfig): Notice | null {
+  const path = process.env["KRB5_CONFIG"];
+  if (!path || path === "/etc/krb5.conf" || config.sasl.kerberos.krb5Config !== null) return null;
+  return new Notice(
+    "warn",
+    `for Kerberos, Zabra would read ${path} (KRB5_CONFIG), which Java ignores`,
+    "unset KRB5_CONFIG, or set -Djava.security.krb5.conf for both",
   );
 }
 

@@ -58,7 +58,7 @@ export function collectSystemProperties(
     for (const word of words) {
       const define = /^-D([^=]+)(?:=([\s\S]*))?$/.exec(word);
       if (define === null) ignored.push(word);
-      else if (!isShared || concernsServer(define[1])) {
+      else if (!isShared || concernsServer(define[1]) || define[1] === "file.encoding") {
         properties.set(define[1], { value: define[2] ?? "", origin: `-D${define[1]} in ${origin}` });
         taken.push(`-D${define[1]}`);
       } else if (

@@ -76,6 +76,8 @@ function unknownNameComplaint(settings: Settings, property: string, value: strin
   const name = property.slice("zookeeper.".length);
   if (LOGGING.test(name)) return null;
   const spec = findKey(name);
+  // These are read by clients, although they look like `server.N`.
+  if (name === "server.principal" || name === "server.realm") return null;
   if (spec?.kind === "cfg") return onlyInFile(name, property);
   if (name === "") return "there is no key before the =; write key=value in one line";
   if (spec?.kind === "jvm") return `the property ${property} has no effect; its name is ${name}`;

@@ -88,6 +88,18 @@ const MAIN = "org.apache.zookeeper.server.quorum.QuorumPeerMain";
     expect(await compare(pid, "-Dfile.encoding=US-ASCII")).to.equal("");
   });
 
+  it("warns about KRB5_CONFIG, which only Zabra reads", async () => {
+    const pid = await start([]);
+    const before = process.env["KRB5_CONFIG"];
+    process.env["KRB5_CONFIG"] = "/opt/krb5.conf";
+    try {
+      expect(await compare(pid)).to.match(/^warn: .*\/opt\/krb5.conf \(KRB5_CONFIG\), which Java ignores/);
+    } finally {
+      if (before === undefined) delete process.env["KRB5_CONFIG"];
+      else process.env["KRB5_CONFIG"] = before;
+    }
+  });
+
   const limit = "-Dzookeeper.maxCnxns=16";
   const sources: [string, string[], Record<string, string>][] = [
     ["the command line", [limit], {}],

@@ -39,8 +39,8 @@ describe("admin.*", () => {
     expect(admin({ "admin.serverPort": "0" })?.openToAnyone).to.equal(false);
   });
 
-  it("has more names of the server in lower case and without ports", () => {
-    const hostNames = " Ops.example:443, ,zoo";
+  it("has more names of the server in lower case and without ports or trailing dots", () => {
+    const hostNames = " Ops.example.:443, ,zoo.";
     expect(admin({ "admin.serverPort": "0", "admin.hostNames": hostNames })?.hostNames).to.deep.equal([
       "ops.example",
       "zoo",

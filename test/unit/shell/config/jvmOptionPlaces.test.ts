@@ -69,6 +69,29 @@ describe("options of Java", () => {
       expect(loaded.warnings).to.deep.equal([]);
     });
 
+  it("set the charset in JAVA_TOOL_OPTIONS", () => {
+    expect(load("", { JAVA_TOOL_OPTIONS: "-Dfile.encoding=US-ASCII" }).config.auth.fileEncoding).to.equal(
+      "US-ASCII",
+    );
+  });
+
+  for (const [names, warning] of [
+    [["COMPAT", "UTF-16", "en_US.UTF-8", ""], /is unknown, so UTF-8 is used/],
+    [["x-windows-949", "MS949", "Big5", "Big5-HKSCS", "EUC-JP-LINUX"], /is only partly supported/],
+    [["GB2312", "TIS-620", "MS936", "8859_1", "ISO8859_1", "SJIS", "Cp1252"], /^$/],
+  ] as const)
+    it(`accept the charsets ${names.join(", ")} with a warning only where support is incomplete`, () => {
+      for (const name of names)
+        expect(load("", { SERVER_JVMFLAGS: `-Dfile.encoding=${name}` }).warnings.join(), name).to.match(
+          warning,
+        );
+    });
+
+  it("cause no warning for Kerberos client settings that look like server.N", () => {
+    const SERVER_JVMFLAGS = "-Dzookeeper.server.principal=zk/h -Dzookeeper.server.realm=R";
+    expect(load("", { SERVER_JVMFLAGS }).warnings).to.deep.equal([]);
+  });
+
   it("have an effect in KAFKA_OPTS if Kafka's own file is used, and cause a warning otherwise", () => {
     const env = { KAFKA_OPTS: "-Djute.maxbuffer=3000" };
     expect(sizeOf(load("", env, "zookeeper.properties"))).to.equal(3000);
