@@ -346,6 +346,31 @@ describe("an ensemble that is reconfigured", function () {
     expect(await word(clientPort, "ruok")).to.equal("imok");
   });
 
+  it("swaps the plaintext port and the secure port", async () => {
+    const places = [await placeOf(1), { ...(await placeOf(2)), clientKeys: tlsKeys }];
+    const first = await start(places[0], [places[0]]);
+    const second = await start(places[1], places);
+    const { line, clientPort } = places[1];
+    const [securePort] = await freePorts(1);
+    const opened = second.says(/^TLS clients are served on/);
+    await change(first, { joining: `${line};127.0.0.1:${securePort}` });
+    await opened;
+    const swapped = [second.says(/^TLS clients are served on/), second.says(/^clients are served on/)];
+    await change(first, { joining: line.replace(/;.*/, `;127.0.0.1:${securePort};127.0.0.1:${clientPort}`) });
+    await Promise.all(swapped);
+    expect([await answersOverTls(clientPort), await word(securePort, "ruok")]).to.deep.equal([true, "imok"]);
+  });
+
+  it("names the cause if a secure port cannot be opened without a key store", async () => {
+    const places = [await placeOf(1), await placeOf(2)];
+    const first = await start(places[0], [places[0]]);
+    const second = await start(places[1], places);
+    const [securePort] = await freePorts(1);
+    const failed = second.says(/^cannot listen on .* fix the cause \(.*keyStore/);
+    await change(first, { joining: `${places[1].line};127.0.0.1:${securePort}` });
+    await failed;
+  });
+
   it("keeps the secure port of zoo.cfg until a server line names one", async () => {
     const [securePort, plainPort] = await freePorts(2);
     const clientKeys = { ...tlsKeys, secureClientPort: securePort, secureClientPortAddress: "127.0.0.1" };

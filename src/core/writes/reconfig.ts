@@ -11,6 +11,8 @@ import { ZabraError } from "../zabraError.ts";
 import { parseQuorumServer, sharedAddress, type QuorumServer } from "../quorum/quorumServer.ts";
 import { StatOffset } from "../znode/statLayout.ts";
 
+const wildcard = /^[0.:]+$/;
+
 /**
  * Prepares a reconfig, which changes members, roles or addresses. The transaction has the whole new
  * configuration, and its zxid becomes the version. It is refused unless a quorum of the new voters is in
@@ -33,6 +35,8 @@ export function prepareReconfig(
   const next = nextConfig(lastSeen, asked, request.zxid);
   if (!(next instanceof QuorumConfig)) return next;
   if (next.votingMembers.size < ensemble.votersMin) return ErrorCode.BADARGUMENTS;
+  // DIFFERS: ZooKeeper commits such a line, although the member cannot start with it.
+  if ([...next.servers.values()].some(hasPortConflict)) return ErrorCode.BADARGUMENTS;
   const hasMany = [...next.servers.values()].some(({ addresses }) => addresses.length > 1);
   if (hasMany && settings.multiAddressEnabled !== true) return ErrorCode.BADARGUMENTS;
   if (!ensemble.isSynced(next)) return ErrorCode.NEWCONFIGNOQUORUM;
@@ -49,6 +53,22 @@ export function prepareReconfig(
   node.setLong(StatOffset.mzxid, request.zxid);
   context.changes.update(node);
   return { type: OpCode.reconfig, record: { path: configPath, data, version: -1 } };
+}
+
+/** Whether a client port of a server is also one of its other ports, on the same address. */
+function hasPortConflict({ addresses, clientAddress, secureClientAddress }: QuorumServer): boolean {
+  const taken = addresses.flatMap(({ host, quorumPort, electionPort }) => [
+    { host, port: quorumPort },
+    { host, port: electionPort },
+  ]);
+  for (const client of [clientAddress, secureClientAddress]) {
+    if (!client) continue;
+    const hosts = taken.filter(({ port }) => port === client.port).map(({ host }) => host);
+    if (hosts.some((host) => host === client.host || wildcard.test(host) || wildcard.test(client.host)))
+      return true;
+    taken.push(client);
+  }
+  return false;
 }
 
 /** Returns the requested configuration, or an error code if the request is invalid. */

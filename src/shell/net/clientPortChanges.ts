@@ -1,9 +1,11 @@
 import type { ClientAddress, ClientAddresses } from "../../core/quorum/quorumServer.ts";
+import { errorText } from "../../core/thrown.ts";
 import { listenHost, type ListenAddress } from "../config/listenAddress.ts";
 import { addressText } from "../running/serverAddress.ts";
 import type { ServerContext } from "../running/serverContext.ts";
 import { ClientMove } from "./clientMove.ts";
 import type { ClientPortKind, ClientPorts } from "./clientPorts.ts";
+import { systemCode } from "./listenRefusal.ts";
 
 /** Opens, moves and closes the client ports as this server's `server.N` line changes. */
 export class ClientPortChanges {
@@ -31,12 +33,20 @@ export class ClientPortChanges {
   /** Applies the addresses of a new line. As in ZooKeeper 3.9, a line without any address changes nothing. */
   apply({ clientAddress, secureClientAddress }: ClientAddresses): void {
     if (clientAddress === null && secureClientAddress === undefined) return;
+    this.#release("plain", clientAddress, secureClientAddress);
+    this.#release("tls", secureClientAddress, clientAddress);
     this.#applyTo("plain", clientAddress);
     this.#applyTo("tls", secureClientAddress ?? null);
   }
 
   stop(): void {
     for (const move of Object.values(this.#moves)) move.stop();
+  }
+
+  /** Closes a port that the other kind takes over. In a swap, each would otherwise wait for the other. */
+  #release(kind: ClientPortKind, own?: ClientAddress | null, other?: ClientAddress | null): void {
+    const port = this.#ports.requestedAddress(kind)?.port;
+    if (own && other && other.port === port && own.port !== port) this.#moves[kind].to(null);
   }
 
   #applyTo(kind: ClientPortKind, address: ClientAddress | null): void {
@@ -61,7 +71,7 @@ export class ClientPortChanges {
         );
       },
       failed: (address, error) =>
-        log.error({ err: error }, failureText(clients, address, this.#currentAddressText(kind))),
+        log.error({ err: error }, failureText(clients, address, this.#currentAddressText(kind), error)),
     });
   }
 
@@ -74,13 +84,20 @@ export class ClientPortChanges {
   }
 }
 
-function failureText(clients: string, { host, port }: ListenAddress, current: string | null): string {
+function failureText(
+  clients: string,
+  { host, port }: ListenAddress,
+  current: string | null,
+  error: unknown,
+): string {
   const consequence =
     current === null
       ? "no client can connect there until then"
       : `${clients} are still served on ${current}, which stays open`;
+  const remedy =
+    systemCode(error) === "EADDRINUSE" ? "free that port" : `fix the cause (${errorText(error)})`;
   return (
     `cannot listen on ${host ?? "all addresses"}, port ${port}, which a reconfiguration names; ${consequence}. It is ` +
-    "tried again each minute: free that port, or name another address in a reconfiguration"
+    `tried again each minute: ${remedy}, or name another address in a reconfiguration`
   );
 }

@@ -308,6 +308,20 @@ describe("a leader whose ensemble is reconfigured", () => {
     expect(refusal({ joiningServers: twice })).to.equal("BADARGUMENTS");
   });
 
+  it("rejects a line that uses one port twice", () => {
+    for (const [clients, expected] of [
+      ["127.0.0.1:3;127.0.0.1:3", "BADARGUMENTS"],
+      ["3;127.0.0.1:3", "BADARGUMENTS"],
+      ["127.0.0.1:1", "BADARGUMENTS"],
+      [";2", "BADARGUMENTS"],
+      ["10.0.0.1:3;10.0.0.2:3", "OK"],
+    ]) {
+      const server = `server.3=127.0.0.1:1:2;${clients}`;
+      expect(refusal({ joiningServers: server }), server).to.equal(expected);
+      expect(refusal({ newMembers: [line(1), line(2), server].join() }), server).to.equal(expected);
+    }
+  });
+
   it("rejects a negative weight", () => {
     const members = [...[1, 2, 3].map(line), "group.1=1:2:3"].join(",");
     expect(refusal({ newMembers: `${members},weight.3=0` })).to.equal("OK");
