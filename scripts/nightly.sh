@@ -115,6 +115,7 @@ wanted ensemble && part npm run --silent compat:migrate -- --service --from apac
 if wanted apache310; then
   with310=(env APACHE_VERSION=3.10.0 npm run --silent)
   part npx tsx compat/ensemble/apache310.ts
+  part env APACHE_VERSION=3.10.0 npx tsx compat/admin/compare.ts
   part "${with310[@]}" loop:folders -- --seconds "$(share 300)"
   part "${with310[@]}" loop:ensemble -- --seconds "$(share 300)" --members zabra,apache,zabra --migrate
   part "${with310[@]}" loop:reconfig -- --seconds "$(share 300)" --kinds apache,zabra

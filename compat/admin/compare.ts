@@ -41,9 +41,13 @@ async function prepare({ server }: Admin, name: string): Promise<void> {
   await client.exists("/none", true);
 }
 
+/** Removes what ZooKeeper 3.10 words differently: its version, and the names of the memory fields. */
+const asVersion39 = (body: string): string =>
+  body.replaceAll('"jvm.memory.', '"os.memory.').replace(/"3\.10\.\d+-(?=[0-9a-f]{40})/, '"3.9.6-');
+
 const textOf = ({ status, headers, body }: HttpAnswer, isSorted: boolean): string => {
   const isJson = headers["content-type"] === "application/json" && body !== "";
-  const shape = isJson ? shapeOf(body) : null;
+  const shape = isJson ? shapeOf(asVersion39(body)) : null;
   return JSON.stringify([status, isJson, isSorted ? namesIn(shape) : shape]);
 };
 

@@ -7,6 +7,9 @@
   <properties>
     <zookeeper.version>3.9.6</zookeeper.version>
     <logback.version>1.3.15</logback.version>
+    <jetty.version>9.4.58.v20250814</jetty.version>
+    <jetty.servlet.group>org.eclipse.jetty</jetty.servlet.group>
+    <jetty.servlet.artifact>jetty-servlet</jetty.servlet.artifact>
   </properties>
   <dependencies>
     <dependency>
@@ -22,8 +25,8 @@
     <dependency><groupId>io.dropwizard.metrics</groupId><artifactId>metrics-core</artifactId><version>4.1.12.1</version></dependency>
     <dependency><groupId>commons-cli</groupId><artifactId>commons-cli</artifactId><version>1.5.0</version></dependency>
     <!-- The AdminServer. -->
-    <dependency><groupId>org.eclipse.jetty</groupId><artifactId>jetty-server</artifactId><version>9.4.58.v20250814</version></dependency>
-    <dependency><groupId>org.eclipse.jetty</groupId><artifactId>jetty-servlet</artifactId><version>9.4.58.v20250814</version></dependency>
+    <dependency><groupId>org.eclipse.jetty</groupId><artifactId>jetty-server</artifactId><version>${jetty.version}</version></dependency>
+    <dependency><groupId>${jetty.servlet.group}</groupId><artifactId>${jetty.servlet.artifact}</artifactId><version>${jetty.version}</version></dependency>
     <dependency><groupId>com.fasterxml.jackson.core</groupId><artifactId>jackson-databind</artifactId><version>2.15.2</version></dependency>
     <dependency><groupId>ch.qos.logback</groupId><artifactId>logback-classic</artifactId><version>${logback.version}</version></dependency>
   </dependencies>
@@ -38,9 +41,14 @@
       </dependencies>
     </profile>
     <profile>
-      <!-- From 3.10 on, Netty is optional. TLS needs it. -->
+      <!-- From 3.10 on, Netty is optional. TLS needs it. The AdminServer needs Jetty 12. -->
       <id>netty</id>
       <activation><property><name>zookeeper.version</name><value>3.10.0</value></property></activation>
+      <properties>
+        <jetty.version>12.1.12</jetty.version>
+        <jetty.servlet.group>org.eclipse.jetty.ee10</jetty.servlet.group>
+        <jetty.servlet.artifact>jetty-ee10-servlet</jetty.servlet.artifact>
+      </properties>
       <dependencies>
         <dependency><groupId>io.netty</groupId><artifactId>netty-handler</artifactId><version>4.1.130.Final</version></dependency>
         <dependency><groupId>io.netty</groupId><artifactId>netty-transport-native-epoll</artifactId><version>4.1.130.Final</version></dependency>
