@@ -149,3 +149,20 @@ tests:
           - { labels: '{alertname="ZooKeeperObserverWaiting", instance="waiting"}', value: 1 }
           - { labels: '{alertname="ZooKeeperObserverDisconnected", instance="disconnected"}', value: 1 }
           - { labels: '{alertname="ZooKeeperObserverAclsUnchecked", instance="blind"}', value: 1 }
+
+  # Observers in a restart loop: scrapes miss one of them half of the time, and always reach the other.
+  - interval: 30s
+    input_series:
+      - { series: 'up{job="zabra-observer", instance="flapping"}', values: "1 0 1 0 1 0 1 0 1 0 1 0 1" }
+      - series: zabra_observer_state{job="zabra-observer", instance="flapping", state="disconnected"}
+        values: "1 stale 1 stale 1 stale 1 stale 1 stale 1 stale 1"
+      - { series: 'up{job="zabra-observer", instance="quick"}', values: "1x12" }
+      - { series: 'process_start_time_seconds{job="zabra-observer", instance="quick"}', values: "0+30x12" }
+      - { series: 'up{job="zabra-observer", instance="once"}', values: "1x5 0 1x5" }
+      - { series: 'process_start_time_seconds{job="zabra-observer", instance="once"}', values: "0x5 _ 200x5" }
+    promql_expr_test:
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 6m
+        exp_samples:
+          - { labels: '{alertname="ZooKeeperObserverRestarting", instance="flapping"}', value: 1 }
+          - { labels: '{alertname="ZooKeeperObserverRestarting", instance="quick"}', value: 1 }

@@ -137,6 +137,16 @@ groups:
           summary: "the observer {{ $labels.instance }} is down"
           description: Read its last output line. Exit code 22 means that its tree differs from the ensemble's.
 
+      # A restart loop resets the timers of ZooKeeperObserverDown and ZooKeeperObserverDisconnected.
+      - alert: ZooKeeperObserverRestarting
+        expr: >-
+          changes(up{job="zabra-observer"}[15m]) > 4
+          or changes(process_start_time_seconds{job="zabra-observer"}[15m]) > 2
+        labels: { severity: ticket }
+        annotations:
+          summary: "the observer {{ $labels.instance }} restarts repeatedly"
+          description: Read its last output line, and observe.log in its data directory.
+
       - alert: ZooKeeperObserverDifferent
         expr: zabra_observer_state{job="zabra-observer", state="different"} == 1
         labels: { severity: ticket }

@@ -31,3 +31,7 @@ export function encodeInto(charset: JvmCharset, text: string, target: Uint8Array
   }
   return length;
 }
+
+/** Part of every message about a digest mismatch, because such data may be healthy. */
+export const charsetHint =
+  'with non-ASCII paths, the charset of a ZooKeeper JVM can cause this (see "JVM charsets" in docs/operating.md)';

@@ -47,7 +47,7 @@ export function serverPicture(source: OperationsSource, version: string): Server
         : membersOf(source, machines.peer?.config ?? ensemble.config, { id, role, ...common }, search),
     ...(search === null ? {} : { search }),
     ...(source.guest === undefined ? {} : { guest: source.guest.proof }),
-    concerns: reasons.filter((_, i) => !toldElsewhere.has(codes[i])),
+    concerns: reasons.filter((_, i) => !toldElsewhere.has(codes[i])).concat(source.guest?.proofConcern ?? []),
   };
 }
 
@@ -89,6 +89,8 @@ type Known = Pick<Member, "role" | "epoch" | "zxid" | "behindTxns" | "behindMs" 
 
 /** What this server knows of another one: the leader knows all that follow, the others only who leads. */
 function otherMember(source: OperationsSource, { sid, isParticipant }: QuorumServer): Known {
+  // A waiting observer does not read from the leader, so the leader only seems to be silent.
+  if (source.guest?.waitingReason) return { role: "unknown" };
   const { peer, core } = source.machines;
   if (peer === null) return { role: "unknown" };
   if (peer.leader === null || core === null) return masterOrUnknown(source, peer, sid);

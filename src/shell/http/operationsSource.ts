@@ -26,5 +26,10 @@ export interface OperationsSource extends ServerContext {
   /** Snapshot and restore while the server runs. */
   readonly liveData: LiveData;
   /** Missing unless `zabra observe` runs this server. */
-  readonly guest?: Pick<Guest, "proof" | "loginError" | "isPublicCommand" | "exportMetrics"> | undefined;
+  readonly guest?:
+    | Pick<
+        Guest,
+        "waitingReason" | "proofConcern" | "proof" | "loginError" | "isPublicCommand" | "exportMetrics"
+      >
+    | undefined;
 }

@@ -23,6 +23,10 @@ export interface GuestServer {
  */
 export interface Guest extends GuestWitness {
   readonly proof: GuestProof;
+  /** Why the observer itself delays its synchronization. Null if it does not. */
+  readonly waitingReason: string | null;
+  /** Why the observer's tree cannot be trusted, for the console. Null if nothing speaks against it. */
+  readonly proofConcern: string | null;
   /** The error for an AdminServer request without the super user's credentials. */
   readonly loginError: string;
   /** Whether an AdminServer command runs without credentials. */

@@ -133,7 +133,7 @@ export class Server {
       ...this.#context,
       view: () => this.#roles?.view ?? null,
       traceMask: this.#clients.traceMask,
-      health: () => this.health,
+      health: () => ({ ...this.health, guest }),
       clients: this.#clients,
       ...this.#toldToConsole,
       liveData: this.#data,

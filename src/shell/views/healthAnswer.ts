@@ -21,6 +21,7 @@ import { roleName } from "../../core/stats/roleName.ts";
 export interface HealthSources {
   readonly context: Pick<ServerContext, "clock" | "config" | "life" | "machines">;
   readonly clients: { readonly address: ServerAddress };
+  readonly guest?: { readonly waitingReason: string | null } | undefined;
   readonly disk: { readonly syncingMs: number };
   readonly memory: { readonly state: MemoryState };
   /** When the certificates of this server end, in ms since 1970. Infinity without one. */
@@ -64,7 +65,13 @@ export function liveness(sources: HealthSources): HealthAnswer {
 export function readiness(sources: HealthSources): HealthAnswer {
   // Ages are measured from this moment, not from the last input.
   sources.context.clock.enter();
-  const reasons = reasonsOf(healthReasons(factsOf(sources)));
+  const waiting = sources.guest?.waitingReason;
+  const reasons = reasonsOf(
+    healthReasons(factsOf(sources)).map(({ code, text }) => ({
+      code,
+      text: code === "synchronising" ? (waiting ?? text) : text,
+    })),
+  );
   return { ready: isReady(reasons.codes), ...reasons, ...identityOf(sources) };
 }
 

@@ -1,4 +1,5 @@
 import { basename } from "node:path";
+import { charsetHint } from "../../core/java/jvmCharset.ts";
 import { errorText } from "../../core/thrown.ts";
 import { ZabraError } from "../../core/zabraError.ts";
 import { formatHex } from "../../../protocol/longs.ts";
@@ -105,13 +106,13 @@ async function backUp({ backup, retention, isQuiet }: Task, signal: AbortSignal)
   const { from } = backup;
   if (!isExact && !isAdminAddress(from))
     return say(
-      `the znodes do not fit their digest, so a file has changed or belongs to another server: ask zabra doctor ${shellWord(from)}, ` +
-        "and back up another member. Older backups stay",
+      `the znodes do not fit their digest, so the backup is unverified and older backups stay; ${charsetHint}. ` +
+        `Otherwise a file has changed or belongs to another server: run zabra doctor ${shellWord(from)}, and back up another member`,
     );
   if (!isExact)
     say(
       "clients wrote all the time, so it has some of their last changes and misses others; --from with the server's dataDir " +
-        "has them all",
+        `has them all. If no client wrote: ${charsetHint}`,
     );
   await cleanUp(taken, { backup, retention, isQuiet }, note);
 }

@@ -1,3 +1,4 @@
+import { charsetHint } from "../../core/java/jvmCharset.ts";
 import { errorText } from "../../core/thrown.ts";
 import { ownerText } from "../../shell/disk/folderOwner.ts";
 import { userOfFolder } from "../../shell/disk/folderLock.ts";
@@ -89,13 +90,26 @@ async function judge(
     return { findings: [...findings, ...clocks], state: null, repair, start };
   }
   findings.push(...warningFindings(start, isRunning), ...olderDamage(logs, start));
-  if (start.unfitZxid !== null) findings.push(digestFinding(start.unfitZxid, isRunning, place));
+  if (start.unfitZxid !== null) findings.push(digestFinding(start.unfitZxid, start, isRunning, place));
   findings.push(...sizeFindings(start, place));
   if (place.isMember) findings.push(...epochFindings(place));
   return { findings: [...findings, ...clocks], state: keptText(start), repair: null, start };
 }
 
-function digestFinding(zxid: string, isRunning: boolean, { digestCommand }: DataPlace): Finding {
+function digestFinding(
+  zxid: string,
+  { tree }: Rehearsal,
+  isRunning: boolean,
+  { digestCommand }: DataPlace,
+): Finding {
+  if (tree.owesDigests || tree.hasNonAsciiPaths())
+    return {
+      kind: "digest",
+      weight: "todo",
+      cause: `the digest at transaction ${zxid} cannot be verified: ${charsetHint}; otherwise a file has changed`,
+      loss: "none if the charset is the cause; otherwise some znodes may be wrong or missing",
+      next: "run zabra export on this directory and on another member's, and compare the results",
+    };
   return {
     kind: "digest",
     weight: "todo",

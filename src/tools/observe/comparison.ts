@@ -3,6 +3,7 @@ import { formatHex } from "../../../protocol/longs.ts";
 import { OpCode } from "../../../protocol/opcodes.ts";
 import { SyncRequest } from "../../../protocol/records/client.ts";
 import type { ConnectOptions } from "../../client/node/nodeClient.ts";
+import { charsetHint } from "../../core/java/jvmCharset.ts";
 import type { QuorumServer } from "../../core/quorum/quorumServer.ts";
 import type { ZooKeeperServer } from "../../core/server/zooKeeperServer.ts";
 import { isDigestDue } from "../../core/stats/digestLog.ts";
@@ -49,6 +50,8 @@ export class Comparison {
   /** Null until the tree is complete. */
   #reads: ReadProof | null = null;
   #hasDigests: boolean;
+  /** Set from the first mismatch that the leader's charset can explain. Digests then prove nothing. */
+  #charsetSearch: "running" | "done" | null = null;
   /** The znodes of the last transaction, or of the first one whose digest did not match. */
   #suspectPaths: readonly string[] = [];
   /** When the walk last compared a znode, and its count at that time. */
@@ -88,9 +91,16 @@ export class Comparison {
     };
   }
 
-  /** Whether a znode differs, and it is not known yet on which side. */
-  get hasSuspectZnode(): boolean {
-    return (this.#reads?.suspectPath ?? null) !== null;
+  /** Whether digests differ without a known excuse, but an unknown charset on the leader can explain it. */
+  get isCharsetSuspected(): boolean {
+    return (
+      this.#charsetSearch === "running" || (this.digests.suspectZxid !== null && this.#dependsOnCharset())
+    );
+  }
+
+  /** Whether a znode or a digest differs, and the cause is not known yet. */
+  get isUndecided(): boolean {
+    return (this.#reads?.suspectPath ?? null) !== null || this.isCharsetSuspected;
   }
 
   get evidence(): Evidence {
@@ -98,7 +108,7 @@ export class Comparison {
     const { aclsCompared = 0, aclsSkipped = 0 } = this.#reads ?? {};
     const isStalled = this.#hasDigests ? this.#isDoubtTold : steadyMs() - this.#lastRead.ms > unprovenMs;
     let state: Evidence["state"] =
-      isStalled || this.hasSuspectZnode || compared + aclsCompared === 0 ? "unproven" : "ok";
+      isStalled || this.isUndecided || compared + aclsCompared === 0 ? "unproven" : "ok";
     if (voterGroups.length > 0) state = "voters-differ";
     if (this.#server.context.machines.core === null) state = "disconnected";
     if (this.differentAt !== null) state = "different";
@@ -121,6 +131,7 @@ export class Comparison {
     this.#sinceRootSet = setsRoot(txn.op) ? 0 : this.#sinceRootSet + 1;
     if (digest === null || !isExact) return;
     if (isDigestDue(zxid) && this.#dependsOnCharset()) this.#nonAsciiZxid = zxid;
+    if (this.#charsetSearch !== null) return;
     const gap = tree.digestGap(digest);
     const isRootSet = this.#sinceRootSet < inFlightMax;
     this.digests.applied(zxid, gap, () => explainsGap(tree, txn, gap, isRootSet), steadyMs());
@@ -129,7 +140,7 @@ export class Comparison {
 
   /** The tree is about to be replaced by a snapshot. */
   replacing(): void {
-    this.digests.begin(false);
+    if (this.#charsetSearch !== "done") this.digests.begin(false);
   }
 
   /** Counts a write of the ensemble as one of this server's clients would be. */
@@ -166,8 +177,12 @@ export class Comparison {
     this.#tellLongDoubt();
     const count = this.#reads?.compared ?? 0;
     if (count !== this.#lastRead.count) this.#lastRead = { ms: steadyMs(), count };
-    if (!this.#hasDigests || this.#undigestedCount < undigestedMax) return;
+    if (this.#hasDigests && this.#undigestedCount >= undigestedMax) this.#switchToReads();
+  }
+
+  #switchToReads(): void {
     this.#hasDigests = false;
+    this.#lastRead.ms = steadyMs();
     this.#host.tell({ event: "proof", proof: "reads" });
   }
 
@@ -218,24 +233,38 @@ export class Comparison {
   }
 
   /**
-   * Ends the observation with a difference, after a search for the znode.
+   * Ends the observation with a difference, after a search for the znode. Like a member, the observer keeps
+   * following if the leader's charset can explain the digests and no znode differs.
    *
    * @param known What is reported if the search finds nothing. By default, the leader's digest differs.
    */
   reportDifference(zxid: bigint, known?: DifferenceDetails): void {
-    if (this.differentAt !== null) return;
-    this.differentAt = zxid;
+    if (this.differentAt !== null || this.#charsetSearch === "running") return;
+    const needsZnode = known === undefined && this.#dependsOnCharset();
+    if (needsZnode) this.#charsetSearch = "running";
+    else this.differentAt = zxid;
     const leader = Number(this.#server.member.peer.currentVote.leader);
     const outliers = findOutliers(this.#voterGroups);
     const fallback = known ?? { servers: [leader], ...(outliers.length === 0 ? {} : { outliers }) };
     Promise.resolve(this.#reads?.search(this.#suspectPaths) ?? null).then(
-      (found) =>
-        this.#host.differs(
-          zxid,
-          found === null ? fallback : { ...fallback, ...describeDifference(found, this.#ownId) },
-        ),
+      (found) => {
+        if (found !== null)
+          this.#host.differs(zxid, { ...fallback, ...describeDifference(found, this.#ownId) });
+        else if (needsZnode) this.#abandonDigests(zxid);
+        else this.#host.differs(zxid, fallback);
+      },
       (error: unknown) => this.#host.failed(error),
     );
+  }
+
+  #abandonDigests(zxid: bigint): void {
+    this.#charsetSearch = "done";
+    this.digests.clear();
+    this.#server.context.log.warn(
+      `the leader's digests differ from ${formatHex(zxid)} on, but no differing znode was found; ${charsetHint}. ` +
+        "The observer compares znodes instead until it restarts",
+    );
+    this.#switchToReads();
   }
 
   #tellLongDoubt(): void {

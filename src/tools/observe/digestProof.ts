@@ -56,6 +56,11 @@ export class DigestProof {
     this.#doubt = { mismatches: Number(hasMismatch), gap: null, rests: 0, suspect: null };
   }
 
+  /** Forgets all mismatches. */
+  clear(): void {
+    this.#doubt = null;
+  }
+
   /**
    * Judges the digest of an applied transaction.
    *

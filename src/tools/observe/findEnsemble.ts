@@ -16,7 +16,7 @@ import { reachedAt } from "./memberList.ts";
 
 /** A running ensemble, as its client ports tell it. */
 export interface FoundEnsemble {
-  /** Such as 3.9.5. */
+  /** Such as 3.9.5. It is the leader's version if the leader has answered. */
   readonly version: string;
   readonly members: readonly QuorumServer[];
   /** Client ports that have answered, as `host:port`. The leader's comes last. */
@@ -63,7 +63,7 @@ export async function findEnsemble(
 ): Promise<FoundEnsemble> {
   const serving = await askAll(addresses, client);
   for (const status of serving) checkStatus(status);
-  const { version } = serving[0];
+  const { version } = serving[serving.length - 1];
   const isListed = named.length === 0 && !isBefore(version, [3, 5, 0]);
   let members = named.length > 0 || isListed ? named : await askEach(addresses, client);
   let landmarks: Landmarks | null = null;

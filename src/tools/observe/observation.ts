@@ -95,6 +95,18 @@ export class Observation implements Guest {
     return isWaiting ? { ...evidence, state: "waiting" } : evidence;
   }
 
+  get waitingReason(): string | null {
+    if (this.evidence.state !== "waiting") return null;
+    const until = new Date(this.#waitingUntilMs).toISOString();
+    return `this observer takes at most one snapshot an hour, and waits until ${until} for the next one`;
+  }
+
+  get proofConcern(): string | null {
+    const { state } = this.evidence;
+    if (state === "different") return "this observer's tree differs from the ensemble's";
+    return state === "unproven" ? "this observer has not verified its tree" : null;
+  }
+
   isPublicCommand(name: string): boolean {
     return this.#parts.policy.isPublicCommand(name);
   }
@@ -126,7 +138,8 @@ export class Observation implements Guest {
     const { folder, options, tell, end } = this.#parts;
     this.#link = new GentleLink(link, folder, options.snapshotBytesMax, {
       mayReplace: () => {
-        const zxid = this.changedAt ?? this.comparison.differentAt ?? this.comparison.digests.suspectZxid;
+        const { differentAt, digests, isCharsetSuspected } = this.comparison;
+        const zxid = this.changedAt ?? differentAt ?? (isCharsetSuspected ? null : digests.suspectZxid);
         // A snapshot would hide the fault.
         if (zxid !== null) end({ kind: "different", zxid });
         else this.comparison.replacing();

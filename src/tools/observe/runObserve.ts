@@ -139,7 +139,6 @@ class ObserveRun {
     this.#watchdog = new Watchdog();
     const server = await runServer(configured.config, { log: log.log, guest });
     this.#running = { server, guest };
-    folder.heartbeat();
     void server.closed.then(() => this.#end({ kind: "failed", error: impossible(log.fatal, "") }));
     this.#repeat(tickMs, () =>
       steadyMs() < untilMs ? guest.comparison.tick() : this.#end({ kind: "stopped", isTimeUp: true }),
@@ -160,6 +159,13 @@ class ObserveRun {
     if (this.#ending !== null) return;
     if (adminPort === -1) throw impossible("the port of the console cannot be opened", "change --admin-port");
     folder.keep();
+    // Backups take a heartbeat as proof that the data is current.
+    const heartbeat = (): void => {
+      if (context.machines.core !== null && (guest.changedAt ?? guest.comparison.differentAt) === null)
+        folder.heartbeat();
+    };
+    heartbeat();
+    this.#repeat(heartbeatMs, heartbeat);
     const host = isWildcard(options.host) ? "127.0.0.1" : options.host;
     const leader = Number(member.peer.currentVote.leader);
     const scheme = (context.config.admin?.tls ?? null) === null ? "http" : "https";
@@ -183,9 +189,6 @@ class ObserveRun {
     if (guest.changedAt !== null)
       guest.comparison.reportDifference(guest.changedAt, { outliers: [Number(members.sid)] });
     this.#reportStatus(guest, leader);
-    this.#repeat(heartbeatMs, () => {
-      if (context.machines.core !== null) folder.heartbeat();
-    });
     this.#repeat(ageMs, () => context.machines.metrics?.age());
     this.#repeat(votersMs, async () => {
       if (guest.unknownLeader !== null) await guest.askForMembers();
@@ -250,13 +253,15 @@ class ObserveRun {
   async #finish(ending: Ending): Promise<number> {
     const { server, guest } = this.#running ?? {};
     const { state, compared, aclsCompared, aclsSkipped } = guest?.evidence ?? noEvidence;
-    const isInDoubt = state === "voters-differ" || guest?.comparison.hasSuspectZnode === true;
+    const isInDoubt = state === "voters-differ" || guest?.comparison.isUndecided === true;
     const isInStep = (guest?.server.context.machines.core ?? null) !== null;
     // What has no excuse when the observation ends must not pass for "no difference".
     const late =
       guest?.changedAt ??
       guest?.comparison.differentAt ??
-      guest?.comparison.digests.differsAt(Infinity) ??
+      (guest?.comparison.isCharsetSuspected === false
+        ? guest.comparison.digests.differsAt(Infinity)
+        : null) ??
       null;
     const end: Ending =
       ending.kind !== "different" && late !== null ? { kind: "different", zxid: late } : ending;

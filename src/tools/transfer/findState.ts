@@ -1,3 +1,4 @@
+import { charsetHint } from "../../core/java/jvmCharset.ts";
 import { readdir, stat } from "node:fs/promises";
 import { basename, join, resolve } from "node:path";
 import { logZxid, snapshotZxid } from "../../core/storage/fileNames.ts";
@@ -34,7 +35,7 @@ export async function findState(source: StateSource): Promise<StoredState> {
   const state = await load(source);
   if (!state.isExact)
     warn(
-      `${source.place} was written while clients wrote, or is damaged: it has some of their last changes and misses others`,
+      `${source.place} was written while clients wrote, or is damaged: it has some of their last changes and misses others. Its digest does not match; ${charsetHint}`,
     );
   return state;
 }

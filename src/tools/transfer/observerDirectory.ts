@@ -7,7 +7,7 @@ import { userOfFolder } from "../../shell/disk/folderLock.ts";
 /** Files that `zabra observe` keeps beside `version-2`. */
 export const notesName = "observe.json";
 export const heartbeatName = "observe.heartbeat";
-/** How often an observer that has a leader touches its heartbeat file. */
+/** How often an observer that is synchronized with a leader touches its heartbeat file. */
 export const heartbeatMs = 500;
 /** The watchdog kills an observer that hangs for this long. */
 const heartbeatTimeoutMs = 10_000;
@@ -47,11 +47,11 @@ export async function findStaleReason(directory: string, signal: AbortSignal): P
   const readHeartbeat = (): number | undefined =>
     statSync(join(directory, heartbeatName), { throwIfNoEntry: false })?.mtimeMs;
   const first = readHeartbeat();
-  // Earlier releases have no heartbeat.
-  if (first === undefined) return (await userOfFolder(directory)) === null ? "is not running" : null;
+  if (first === undefined && (await userOfFolder(directory)) === null) return "is not running";
   for (const untilMs = steadyMs() + heartbeatTimeoutMs; steadyMs() < untilMs;) {
     await delay(heartbeatMs / 5, undefined, { signal });
     if ((readHeartbeat() ?? first) !== first) return null;
   }
+  if (first === undefined) return "has not synchronized with a leader, or is of an earlier release";
   return `is down or has had no leader since ${new Date(first).toISOString()}`;
 }

@@ -245,7 +245,7 @@ describe("zabra backup and zabra restore", function () {
     writeFileSync(log, bytes);
     const { code, stderr } = await back();
     expect(code, stderr).to.equal(0);
-    expect(stderr).to.include("the znodes do not fit their digest");
+    expect(stderr).to.include("the znodes do not fit their digest").and.include("JVM charsets");
     expect(readdirSync(backups)).to.have.length(2);
   });
 

@@ -38,6 +38,21 @@ describe("the observer's data directory", function () {
     }
   });
 
+  it("has no heartbeat and displaces no backup while the observer runs without having synchronized", async () => {
+    const backups = join(setup.scratch, "backups");
+    for (let i = 0; i < 2; i++) {
+      const observer = setup.observe();
+      await observer.line();
+      await observer.stop();
+    }
+    // The third start waits for a snapshot.
+    await setup.observe().complains;
+    expect(readdirSync(setup.dataDir)).not.to.include("observe.heartbeat");
+    const { code, stderr } = await run("backup", backups, "--from", setup.dataDir, "--keep", "1");
+    expect(stderr).to.include("has not synchronized with a leader");
+    expect(code).to.equal(1);
+  });
+
   it("is copied privately before the first write, and displaces no backup once the observer is down", async () => {
     const backups = join(setup.scratch, "backups");
     mkdirSync(backups);

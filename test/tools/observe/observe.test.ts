@@ -13,8 +13,11 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { connect, type ZooKeeper } from "../../../src/client/node/nodeClient.ts";
 import { startServer } from "../../../src/index.ts";
+import { until } from "../../badInput/witness.ts";
 import { FeedReader } from "../../console/feedReader.ts";
 import { TestEnsemble, word } from "../../ensemble/testEnsemble.ts";
+import { askHttp } from "../../support/askHttp.ts";
+import { freePort } from "../../support/freePorts.ts";
 import { createBody, RawClient, text } from "../../support/rawClient.ts";
 import { Observer, portOf } from "./observerProcess.ts";
 
@@ -103,8 +106,16 @@ describe("zabra observe", function () {
       await observer.line();
       await observer.stop();
     }
-    const third = observe();
+    const adminPort = await freePort();
+    const third = observe(undefined, "--admin-port", String(adminPort));
     await third.complains;
+    const readyz = (): Promise<string> =>
+      askHttp(adminPort, "/readyz").then(
+        ({ body }) => body,
+        () => "",
+      );
+    await until(async () => (await readyz()) !== "", "the AdminServer");
+    expect(await readyz()).to.match(/^not ready\nthis observer takes at most one snapshot an hour/);
     expect((await third.stop()).stderr).to.match(/one an hour is the limit: waiting until/);
     expect(third.lines).to.have.length(1);
     expect(third.lines[0])

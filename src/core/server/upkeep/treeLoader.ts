@@ -12,6 +12,7 @@ import { SnapshotError } from "../../storage/snapshotError.ts";
 import type { StoredNode } from "../../storage/storedNode.ts";
 import type { DigestMismatch } from "../../tree/nodeRef.ts";
 import type { Tree } from "../../tree/tree.ts";
+import { charsetHint } from "../../java/jvmCharset.ts";
 import { applyTxn } from "../../writes/applyTxn.ts";
 import { readTxn } from "../../writes/txnOp.ts";
 
@@ -28,7 +29,12 @@ export function digestReport({ zxid, expected, actual }: DigestMismatch): Report
   return {
     level: "warn",
     message: "tree digest differs from the one on disk",
-    details: { zxid: formatHex(zxid), expected: formatHex(expected), actual: formatHex(actual) },
+    details: {
+      zxid: formatHex(zxid),
+      expected: formatHex(expected),
+      actual: formatHex(actual),
+      hint: charsetHint,
+    },
   };
 }
 

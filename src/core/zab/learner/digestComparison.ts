@@ -1,3 +1,4 @@
+import { charsetHint } from "../../java/jvmCharset.ts";
 import { formatHex } from "../../../../protocol/longs.ts";
 import type { ZooKeeperServer } from "../../server/zooKeeperServer.ts";
 import type { DecodedTxn } from "../../writes/txnOp.ts";
@@ -57,7 +58,7 @@ export class DigestComparison {
     if (server.metrics.counters.digestMismatchesCount.value > mismatchesTold) return;
     this.#owner.report(
       "error",
-      `tree digest differs from the leader's at ${formatHex(zxid)}: this server may not hold what the others hold`,
+      `tree digest differs from the leader's at ${formatHex(zxid)}: this server may not hold what the others hold; ${charsetHint}`,
     );
   }
 }
