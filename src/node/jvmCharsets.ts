@@ -10,9 +10,6 @@ const euc = [0xa1, 0xfe] as const;
 const oneByte: Sequence = [[0x80, 0xff]];
 const twoBytes: Sequence = [lead, [0x40, 0xfe]];
 
-/** UTF-16 units by the bytes that encode them, as a big-endian number. */
-type Table = Map<number, number>;
-
 function decodeWith(label: string, bytes: Uint8Array): string {
   const decoder = new TextDecoder(label);
   // Without `stream`, some versions of Node decode windows-1252 as ISO-8859-1.
@@ -21,35 +18,56 @@ function decodeWith(label: string, bytes: Uint8Array): string {
   return label.startsWith("windows-") ? text.replace(/[\x80-\x9f]/g, "\ufffd") : text;
 }
 
-function buildTable(label: string, sequences: readonly Sequence[]): Table {
-  const table: Table = new Map();
+/**
+ * Visits each character of a charset, with its bytes as a big-endian number. The first non-ASCII password
+ * makes a server build all tables, so this allocates little.
+ */
+function forEachCode(
+  label: string,
+  sequences: readonly Sequence[],
+  visit: (code: number, unit: number) => void,
+): void {
   for (const sequence of sequences) {
-    let candidates = [0];
-    for (const [low, high] of sequence)
-      candidates = candidates.flatMap((code) =>
-        Array.from({ length: high - low + 1 }, (_, i) => code * 256 + low + i),
-      );
     // One call decodes all candidates. No multi-byte sequence contains a line feed.
     const stride = sequence.length + 1;
-    const bytes = Buffer.alloc(candidates.length * stride, "\n");
-    for (const [i, code] of candidates.entries()) bytes.writeUIntBE(code, i * stride, sequence.length);
-    for (const [i, text] of decodeWith(label, bytes).split("\n").entries())
-      if (text.length === 1 && text !== "\ufffd" && (text >= "\xa0" || sequences.length === 1))
-        table.set(candidates[i], text.charCodeAt(0));
+    const bytes = Buffer.alloc(
+      sequence.reduce((size, [low, high]) => size * (high - low + 1), stride),
+      "\n",
+    );
+    const codes: number[] = [];
+    const add = (prefix: number, depth: number): void => {
+      for (let byte = sequence[depth][0]; byte <= sequence[depth][1]; byte++) {
+        const code = prefix * 256 + byte;
+        if (depth + 1 < sequence.length) add(code, depth + 1);
+        else
+          for (let i = 0, at = codes.push(code) * stride - 2; i <= depth; i++)
+            bytes[at - i] = code >>> (8 * i);
+      }
+    };
+    add(0, 0);
+    const text = decodeWith(label, bytes);
+    for (let i = 0, at = 0; i < codes.length; i++, at = text.indexOf("\n", at) + 1) {
+      const unit = text.charCodeAt(at);
+      // Node passes the unassigned bytes of a multi-byte charset through as control characters.
+      const isAssigned = unit !== 0xfffd && (unit >= 0xa0 || sequences.length === 1);
+      if (isAssigned && text[at + 1] === "\n") visit(codes[i], unit);
+    }
   }
-  return table;
 }
 
-/** Node only decodes legacy charsets, so the encoder inverts the table on first use. The first code wins. */
-function createEncoder(getTable: () => Table): JvmCharset["encodeUnit"] {
-  let codes: Table | undefined;
-  return (unit) =>
-    (codes ??= new Map([...getTable()].reverse().map(([code, each]) => [each, code]))).get(unit);
-}
-
+/** Node only decodes legacy charsets, so the encoder inverts the decoder on first use. */
 function fromDecoder(name: string, label = name, sequences = [oneByte]): JvmCharset {
-  const encodeUnit = createEncoder(() => buildTable(label, sequences));
-  return { name, encodeUnit, decode: (bytes) => decodeWith(label, bytes) };
+  let codes: Uint32Array | undefined;
+  const invert = (): Uint32Array => {
+    const table = new Uint32Array(0x10000);
+    forEachCode(label, sequences, (code, unit) => (table[unit] ||= code));
+    return table;
+  };
+  return {
+    name,
+    encodeUnit: (unit) => (codes ??= invert())[unit] || undefined,
+    decode: (bytes) => decodeWith(label, bytes),
+  };
 }
 
 /**
@@ -66,45 +84,48 @@ function multiByte(
   overrides: Readonly<Record<number, string>> = {},
   extensions?: Sequence,
 ): JvmCharset {
-  const table: Table = new Map();
-  const leadBytes = new Set<number>();
-  const getTable = (): Table => {
-    if (table.size > 0) return table;
-    for (const [code, unit] of buildTable(label, sequences)) {
-      const isPrivate = unit >= 0xe000 && unit <= 0xf8ff;
-      if (extensions && (isPrivate || extensions.some(([low, high]) => code >= low && code <= high)))
-        continue;
-      table.set(code, unit);
-      leadBytes.add(code >> 8);
-    }
+  let tables: { units: Uint16Array; codes: Uint32Array; isLead: Uint8Array } | undefined;
+  const buildTables = (): NonNullable<typeof tables> => {
+    const [units, codes, isLead] = [new Uint16Array(0x10000), new Uint32Array(0x10000), new Uint8Array(256)];
+    const add = (code: number, unit: number): void => {
+      // EUC-JP's three-byte codes use the otherwise empty lower half.
+      const index = code > 0xffff ? code & 0x7fff : code;
+      units[index] ||= unit;
+      codes[units[index]] ||= code;
+      isLead[index >> 8] = 1;
+    };
     for (const [code, run] of Object.entries(overrides))
-      for (let i = 0; i < run.length; i++) table.set(Number(code) + i, run.charCodeAt(i));
-    return table;
+      for (let i = 0; i < run.length; i++) add(Number(code) + i, run.charCodeAt(i));
+    forEachCode(label, sequences, (code, unit) => {
+      const isPrivate = unit >= 0xe000 && unit <= 0xf8ff;
+      if (!extensions || !(isPrivate || extensions.some((range) => code >= range[0] && code <= range[1])))
+        add(code, unit);
+    });
+    return { units, codes, isLead };
   };
-  const decodeSingle = (byte: number): number | undefined => (byte < 0x80 ? byte : getTable().get(byte));
   const decode = (bytes: Uint8Array): string => {
     // Throws if Node lacks the charset.
     let text = decodeWith(label, bytes.subarray(0, 0));
     for (let i = 0; i < bytes.length;) {
+      const { units, isLead } = (tables ??= buildTables());
       const first = bytes[i++];
-      let unit = decodeSingle(first);
-      if (unit === undefined && i < bytes.length) {
+      let unit = first < 0x80 ? first : units[first] || 0xfffd;
+      if (unit === 0xfffd && i < bytes.length) {
         const second = bytes[i++];
-        unit = table.get(first * 256 + second);
+        unit = units[first * 256 + second] || 0xfffd;
         // Java's EUC_JP always consumes a whole sequence. Its DoubleByte keeps a byte that can start one.
-        if (label === "euc-jp") {
-          if (first === 0x8f) unit = table.get(0x8f0000 + second * 256 + bytes[i++]);
-        } else if (
-          unit === undefined &&
-          (!leadBytes.has(first) || leadBytes.has(second) || decodeSingle(second) !== undefined)
-        )
-          i--;
+        if (label !== "euc-jp") {
+          if (unit === 0xfffd && (!isLead[first] || isLead[second] || second < 0x80 || units[second])) i--;
+        } else if (first === 0x8f) {
+          const third = bytes[i++];
+          unit = (second > 0xa0 && units[(second - 0x80) * 256 + third]) || 0xfffd;
+        }
       }
-      text += String.fromCharCode(unit ?? 0xfffd);
+      text += String.fromCharCode(unit);
     }
     return text;
   };
-  return { name, decode, encodeUnit: createEncoder(getTable) };
+  return { name, decode, encodeUnit: (unit) => (tables ??= buildTables()).codes[unit] || undefined };
 }
 
 /** Java replaces a malformed sequence as a whole, while Node keeps its ASCII bytes. */
