@@ -126,7 +126,8 @@ function checkRaises({ raises, highestRaise }: ChangeTally, raisesMax: number): 
   throw new ZabraError(
     `the next sequence numbers rise by ${countText(raises)} in all, most of it below ` +
       `${highestRaise.path}`,
-    "Each number is a child that comes and goes. Nothing has changed; to go on, allow it with " +
+    "Each number is a child that comes and goes, so expect up to " +
+      `${countText(Math.ceil(raises / 1_000_000))} min of writes. Nothing has changed; to go on, allow it with ` +
       `--sequence-max ${raises}`,
     { code: "FAILED" },
   );
