@@ -1,6 +1,6 @@
 import { expect } from "chai";
 import { execFile } from "node:child_process";
-import { chmodSync, mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
+import { chmodSync, mkdirSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { programWords } from "../../support/programWords.ts";
 import { ObservedEnsemble } from "./observedEnsemble.ts";
@@ -44,6 +44,8 @@ describe("the observer's data directory", function () {
       const observer = setup.observe();
       await observer.line();
       await observer.stop();
+      const data = join(setup.dataDir, "version-2");
+      for (const name of readdirSync(data)) if (/^(snapshot|log)\./.test(name)) rmSync(join(data, name));
     }
     // The third start waits for a snapshot.
     await setup.observe().complains;

@@ -18,7 +18,8 @@ export class Observer {
   constructor(address: string, folder: string, ...more: string[]) {
     const nodeOptions = more.filter((option) => option.startsWith("--max-old-space-size="));
     const options = more.filter((option) => !nodeOptions.includes(option));
-    const words = ["observe", address, "--data-dir", folder, "--port", "0", "--admin-port", "0", ...options];
+    if (!options.includes("--admin-port")) options.push("--admin-port", "0");
+    const words = ["observe", address, "--data-dir", folder, "--port", "0", ...options];
     const child = spawn(process.execPath, [...nodeOptions, ...programWords, ...words], {
       stdio: ["ignore", "pipe", "pipe"],
     });
