@@ -11,9 +11,9 @@ import { StartedEnsemble, type ShownMember } from "./startedEnsemble.ts";
 
 const folder = fileURLToPath(new URL("../../docs/pictures", import.meta.url));
 const bytesMax = 150_000;
-const size = { width: 1280, height: 900 };
+const size = { width: 1440, height: 880 };
 /** The tree needs less height than the other views. */
-const treeHeight = 560;
+const treeHeight = 620;
 
 /** What a small shop keeps in ZooKeeper. */
 async function fill(zk: ZooKeeper): Promise<void> {
