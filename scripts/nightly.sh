@@ -3,7 +3,7 @@
 # ours and Apache's server in turns, folders of older versions of Apache's, many seeds of the simulated disk, every
 # client suite against both servers, every package manager, every mutant, and the differential fuzzer for DIFF_MINUTES
 # (60) on each of DIFF_SEEDS (three known ones and a fresh one). Arguments choose parts: fuzz kill folders older disk
-# suites simulate matrix ensemble three apache310 mutants difference packages engines kubernetes observe console. SHARE (100) is the percentage of the loops' seconds,
+# suites simulate matrix ensemble three apache310 recipes mutants difference packages engines kubernetes observe console. SHARE (100) is the percentage of the loops' seconds,
 # frames and seeds that are run: whole it takes a night, with SHARE=25 and DIFF_MINUTES=5 some two hours. What no clock
 # of a server or a client decides (fuzzers, simulator, mutants) runs in a second lane beside the rest, at a lower
 # priority. Ends with "N passed, N failed" over all parts.
@@ -124,6 +124,14 @@ if wanted apache310; then
   part "${with310[@]}" compat:migrate -- --from apache
   part "${with310[@]}" compat:diff -- --minutes "${DIFF_MINUTES:-60}" --no-save
 fi
+for version in 3.6.4 3.8.4 3.9.6 3.10.0; do
+  wanted recipes && part env APACHE_VERSION=$version npx tsx compat/client-library/recipes.ts
+  wanted recipes && part env APACHE_VERSION=$version npx tsx compat/client-library/apache.ts
+done
+# Unsupported versions must fail with an error.
+for version in 3.4.14 3.5.10; do
+  wanted recipes && part env APACHE_VERSION=$version npx tsx compat/client-library/recipes.ts
+done
 for members in zabra,zabra,zabra zabra,apache,zabra; do
   wanted three && part env ENSEMBLE="$members" npm run --silent compat -- --server three --quiet
 done
