@@ -65,13 +65,10 @@ export function liveness(sources: HealthSources): HealthAnswer {
 export function readiness(sources: HealthSources): HealthAnswer {
   // Ages are measured from this moment, not from the last input.
   sources.context.clock.enter();
-  const waiting = sources.guest?.waitingReason;
-  const reasons = reasonsOf(
-    healthReasons(factsOf(sources)).map(({ code, text }) => ({
-      code,
-      text: code === "synchronising" ? (waiting ?? text) : text,
-    })),
-  );
+  let why = healthReasons(factsOf(sources));
+  const text = sources.guest?.waitingReason;
+  if (text) why = [{ code: "synchronising", text }, ...why.filter(({ code }) => code !== "synchronising")];
+  const reasons = reasonsOf(why);
   return { ready: isReady(reasons.codes), ...reasons, ...identityOf(sources) };
 }
 

@@ -114,8 +114,8 @@ describe("zabra observe", function () {
         ({ body }) => body,
         () => "",
       );
-    await until(async () => (await readyz()) !== "", "the AdminServer");
-    expect(await readyz()).to.match(/^not ready\nthis observer takes at most one snapshot an hour/);
+    const waiting = /^not ready\nthis observer takes at most one snapshot an hour/;
+    await until(async () => waiting.test(await readyz()), "/readyz names the wait");
     expect((await third.stop()).stderr).to.match(/one an hour is the limit: waiting until/);
     expect(third.lines).to.have.length(1);
     expect(third.lines[0])
