@@ -98,6 +98,23 @@ export const outcomeScenarios: readonly Scenario[] = [
     },
   },
   {
+    title: "outcomes: a canceled login does not take effect later",
+    async run(stage) {
+      const { page } = stage;
+      await visit(stage);
+      await rowOf(page, "zookeeper").waitFor();
+      await click(page, "Log in");
+      await page.getByLabel("Username").fill("bob");
+      await atRequest(page, OpCode.auth, 0, "held");
+      const opened = page.waitForEvent("websocket", (socket) => socket.url().endsWith("/zk"));
+      await page.keyboard.press("Enter");
+      const closed = (await opened).waitForEvent("close");
+      await meanwhile(page, () => click(page, "Cancel"));
+      await closed;
+      await page.getByRole("button", { name: "Log in" }).waitFor();
+    },
+  },
+  {
     title: "outcomes: a lost response is resolved from the znodes, or stays unknown",
     async run(stage) {
       const { page, zk } = stage;

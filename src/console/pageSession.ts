@@ -42,8 +42,9 @@ export function openSession(): void {
 }
 
 /** Replaces the session by one that has logged in. Rejects if no server lets it in. */
-export async function logIn(next: Login): Promise<void> {
+export async function logIn(next: Login, cancel: AbortSignal): Promise<void> {
   const opened = await connectAs(next);
+  if (cancel.aborted) return opened.close();
   const former = client.value;
   loginNow.value = next;
   void keepSession(opened);

@@ -23,15 +23,6 @@ export function lastingWords(ms: number): string {
   return counted(Math.floor(ms / size), name);
 }
 
-/**
- * Says how long something takes: "5 minutes", or "90 seconds" if it is no whole number of the larger unit.
- */
-export function durationWords(ms: number): string {
-  const [name, size] =
-    units.find(([, each]) => ms >= each && ms % each === 0) ?? (["millisecond", 1] as const);
-  return counted(ms / size, name);
-}
-
 /** Returns a number with the word for what it counts: "1 child", "2,000 children". */
 export function counted(count: number, one: string, many = `${one}s`): string {
   return `${count.toLocaleString("en")} ${count === 1 ? one : many}`;

@@ -8,8 +8,8 @@ import { login, logIn, logOut } from "../pageSession.ts";
 /** Logs the page's session in, by the scheme `digest`, and out. */
 export function LoginButton(): JSX.Element {
   const isOpen = useSignal(false);
-  const submit = (form: FormData): Promise<void> =>
-    logIn({ name: String(form.get("name")), password: String(form.get("password")) });
+  const submit = (form: FormData, { signal }: { signal: AbortSignal }): Promise<void> =>
+    logIn({ name: String(form.get("name")), password: String(form.get("password")) }, signal);
   const name = login.value?.name;
   const ensemble = place.value.gateway?.name;
   return (

@@ -61,10 +61,17 @@ export function DataBox({ path, data, stat, gzip }: DataBoxProps): JSX.Element {
   const isCut = gzip === "unpacked" && data.length > unpackedShownMax;
   const part = useMemo(() => (isCut ? beginningOf(data) : data), [data]);
   const forms = useMemo(() => formsOf(part), [part]);
-  if (isEditing) return <DataEditor path={path} draft={draft} data={data} stat={stat} />;
   const form = forms.find((each) => each === wanted.value) ?? forms[0];
+  const shown = useShown(part, form);
+  if (isEditing) return <DataEditor path={path} draft={draft} data={data} stat={stat} />;
   const { isReadOnly } = place.value;
   const refusal = isCut ? cutNote : isReadOnly ? null : editRefusal(data, form);
+  const notes = [
+    form === "hex" && part.length > hexBytesMax && `Showing the first ${sizeWords(hexBytesMax)}.`,
+    shown?.hasEscapes && "Invisible characters are shown as escapes, such as \\u202e.",
+    refusal,
+    gzipNotes[gzip],
+  ];
   const change = (): void => {
     const text = isCut ? null : editableData(data, form);
     if (text !== null) keepDraft(path, { form, text, before: data, stat, isPacked: gzip === "unpacked" });
@@ -107,9 +114,8 @@ export function DataBox({ path, data, stat, gzip }: DataBoxProps): JSX.Element {
           </button>
         )}
       </header>
-      <DataView data={part} form={form} />
-      {refusal !== null && <p class="data-note">{refusal}</p>}
-      {gzip in gzipNotes && <p class="data-note">{gzipNotes[gzip]}</p>}
+      {form === "image" ? <ImageView data={part} /> : shown && <DataText text={shown.text} form={form} />}
+      {notes.map((note) => note && <p class="data-note">{note}</p>)}
     </div>
   );
 }
@@ -131,24 +137,4 @@ function useShown(data: Uint8Array, form: DataForm): ShownData | null {
     return () => clearTimeout(timer);
   }, [data, form]);
   return isLate ? late.value : now;
-}
-
-/** The data, and what a reader might else take for them. */
-function DataView({ data, form }: { readonly data: Uint8Array; readonly form: DataForm }): JSX.Element {
-  const shown = useShown(data, form);
-  return (
-    <>
-      {form === "image" ? (
-        <ImageView data={data} />
-      ) : (
-        shown !== null && <DataText text={shown.text} form={form} />
-      )}
-      {form === "hex" && data.length > hexBytesMax && (
-        <p class="data-note">Showing the first {sizeWords(hexBytesMax)}.</p>
-      )}
-      {shown?.hasEscapes === true && (
-        <p class="data-note">Invisible characters are shown as escapes, such as \u202e.</p>
-      )}
-    </>
-  );
 }
