@@ -45,8 +45,15 @@ export class StartedEnsemble {
     const child = spawn(process.execPath, words, { stdio: ["ignore", "pipe", "inherit"] });
     const ensemble = new StartedEnsemble(child, folder);
     await ensemble.until(["follower", "follower", "leader"]);
-    // A member may have its role before its console listens.
-    for (const { url } of ensemble.members) await until(() => fetch(url).catch(() => null), Boolean);
+    try {
+      // A member may have its role before its console listens.
+      for (const { url } of ensemble.members) await until(() => fetch(url).catch(() => null), Boolean);
+    } catch (cause) {
+      await ensemble.remove();
+      throw new Error("a member's console does not listen; another process may have taken its port", {
+        cause,
+      });
+    }
     return ensemble;
   }
 
