@@ -54,6 +54,8 @@ async function checkUnsupported(): Promise<void> {
     async follow(zk) {
       for await (const _ of client.follow(zk, "/a"));
     },
+    lock: (zk) => client.lock(zk, "/lock"),
+    joinGroup: (zk) => client.joinGroup(zk, "/group"),
     take: (zk) => client.queue(zk, "/jobs").take(),
     ephemerals: (zk) => zk.ephemerals(),
     countBelow: (zk) => zk.countBelow("/"),

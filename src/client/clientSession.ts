@@ -284,7 +284,8 @@ export class ClientSession {
         onEvent: (event, zxid) => this.#entrance.onEvent(event, zxid),
         onAnswer: (zxid, provenMs) => {
           if (provenMs !== null) this.proof.note(provenMs);
-          if (zxid > this.#lastZxid) this.#lastZxid = zxid;
+          // Until the watches are restored, a newer zxid would hide the events that they missed.
+          if (this.#connection !== null && zxid > this.#lastZxid) this.#lastZxid = zxid;
         },
       },
     );

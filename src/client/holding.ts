@@ -1,6 +1,6 @@
 import { LockLostError, outageListeners } from "./lockLoss.ts";
 import { again } from "./lostAnswers.ts";
-import type { Watch } from "./watchReader.ts";
+import { getWatchError, type Watch } from "./watchReader.ts";
 import { sessionOf, type ZooKeeper } from "./zooKeeper.ts";
 import { ConnectionLossError } from "./zooKeeperErrors.ts";
 
@@ -50,6 +50,9 @@ export async function holdPlace(
         await watch.return();
         throw error;
       });
+      // Without the watch, which ZooKeeper 3.5 rejects, a deleted lock node would go unnoticed.
+      const watchError = getWatchError(watch);
+      if (watchError !== undefined && !(watchError instanceof ConnectionLossError)) throw watchError;
       if (token !== null) return hold(zk, place, { what, path, token, watch });
       await watch.return();
     }

@@ -28,6 +28,11 @@ interface Waiter {
   readonly reject: (reason: unknown) => void;
 }
 
+/** Returns the error with which a watch has failed, unless a reader has already received it. */
+export function getWatchError(watch: Watch): unknown {
+  return watch instanceof WatchReader ? watch.error : undefined;
+}
+
 /** Holds the events until they are read. */
 export class WatchReader implements Watch {
   readonly #path: string;
@@ -42,6 +47,10 @@ export class WatchReader implements Watch {
   constructor(path: string, onReturn: () => void) {
     this.#path = path;
     this.#onReturn = onReturn;
+  }
+
+  get error(): unknown {
+    return this.#end === "done" ? undefined : this.#end?.error;
   }
 
   push(event: WatchEvent): void {

@@ -3,6 +3,7 @@ import { formatHex } from "../../protocol/longs.ts";
 import {
   cacheTree,
   connect,
+  lock,
   UnimplementedError,
   SessionExpiredError,
   type Watch,
@@ -172,6 +173,29 @@ describe("a watch of the client library", () => {
   it("makes a cache reject if the server does not support it", async () => {
     await server.fault({ do: "error", code: "Unimplemented", on: { op: "watch" } });
     expect(await rejection(cacheTree(zk, "/a"))).to.be.instanceOf(UnimplementedError);
+  });
+
+  it("makes a lock reject and delete its znode if the server does not support it", async () => {
+    await server.fault({ do: "error", code: "Unimplemented", on: { op: "watch" } });
+    expect(await rejection(lock(zk, "/a"))).to.be.instanceOf(UnimplementedError);
+    await lock(other, "/a");
+  });
+
+  it("reports missed events if a connection is lost before the watch is restored", async () => {
+    const watch = zk.watch("/a");
+    await zk.create("/b");
+    await server.fault({ do: "delay-event", ms: 60_000 });
+    await other.create("/a");
+    // After a failed attempt, the client checks for data loss with an exists and a sync.
+    await server.fault({ do: "reset", on: { op: "connect" } });
+    const lost = await server.fault({ do: "reset", on: { op: "sync" } });
+    await other.setAcl("/", [{ scheme: "world", id: "anyone", perms: "cdwa" }]);
+    await cut();
+    await zk.children("/b");
+    await server.liftFault();
+    await other.set("/a", "x");
+    expect(lost.hits).to.have.length(1);
+    expect(await read(watch, 1)).to.deep.equal(["missed /a"]);
   });
 
   it("ends with a closed session, and rejects after an expired one", async () => {
