@@ -77,10 +77,12 @@ export const pageScenarios: readonly Scenario[] = [
       await visit(stage);
       await rowOf(page, "zookeeper").waitFor();
       await page.locator("html").evaluate((html) => (html.style.fontSize = "200%"));
-      const top = async (name: string): Promise<number> => (await rowOf(page, name).boundingBox())?.y ?? 0;
+      // Only the visible rows are rendered, so compare the first two.
+      const rows = page.getByRole("treeitem");
+      const top = async (index: number): Promise<number> => (await rows.nth(index).boundingBox())?.y ?? 0;
       // The text has 28 pixels.
       await until(
-        async () => (await top("zookeeper")) - (await top("/")),
+        async () => (await top(1)) - (await top(0)),
         (between) => between > 28 * 1.5,
       );
     },
