@@ -163,17 +163,16 @@ function compareJaasProperty(
  * Compares the charset in which digest credentials are decoded. It matters only for non-ASCII credentials,
  * which the settings do not reveal, so a charset that the JVM took from its locale causes only a warning.
  */
-function compareCharset({ settings, jvmOptions, locale }: ApacheServer, zabra: LoadedConfig): Notice | null {
+function compareCharset({ settings, jvmOptions }: ApacheServer, zabra: LoadedConfig): Notice | null {
   const [theirs, ours] = [settings, zabra].map(({ properties }) => properties.get("file.encoding")?.value);
   const advice = 'see "JVM charsets" in docs/operating.md';
-  if (theirs === undefined && !/\.utf-?8/i.test(locale))
-    return ours !== undefined
-      ? null
-      : new Notice(
-          "warn",
-          "Apache ZooKeeper has no UTF-8 locale, so on Java 17 and older it hashes non-ASCII passwords differently",
-          advice,
-        );
+  // The locale's name is no evidence: the locale may not be installed, and Java 18 and later ignore it.
+  if (theirs === undefined)
+    return new Notice(
+      "warn",
+      "cannot determine Apache ZooKeeper's charset, which matters for non-ASCII passwords",
+      `look for file.encoding in the output of jcmd <pid> VM.system_properties, and ${advice}`,
+    );
   const [apache, own] = [theirs, ours].map((name = "UTF-8") =>
     /^utf-?8$/i.test(name) ? "UTF-8" : (findCharset(name)?.name ?? name),
   );

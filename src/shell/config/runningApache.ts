@@ -18,8 +18,6 @@ export interface ApacheServer {
   readonly workingDirectory: string;
   readonly jvmOptions: readonly string[];
   readonly heapBytes: number | null;
-  /** The locale that determines the JVM's default charset; empty if there is none. */
-  readonly locale: string;
   /** Properties that the JAAS file or its path refers to. Some are secret. */
   readonly jaasProperties: ReadonlyMap<string, string | undefined>;
   /** What the settings were read from. */
@@ -91,7 +89,6 @@ export async function inspectApache(pid: string): Promise<ApacheServer> {
     workingDirectory: jvm.workingDirectory,
     jvmOptions: places.flatMap(({ words }) => words),
     heapBytes: javaHeapLimit(places, unused)?.bytes ?? null,
-    locale: jvm.readVariable("LC_ALL") || jvm.readVariable("LC_CTYPE") || jvm.readVariable("LANG"),
     jaasProperties,
     sources,
     notices: jvm.notices.all(),
@@ -214,16 +211,11 @@ class JvmProcess {
     });
   }
 
-  /** Returns an environment variable, or an empty string if it is not set. */
-  readVariable(name: string): string {
-    const entry = this.readList("environ").find((each) => each.startsWith(`${name}=`));
-    return entry?.slice(name.length + 1) ?? "";
-  }
-
   /** Returns the options in an environment variable that the JVM reads by itself. */
   readOptions(variable: string): FlagWords {
+    const entry = this.readList("environ").find((each) => each.startsWith(`${variable}=`));
     // Quotes work as in an argument file, but backslashes and # are ordinary characters.
-    const text = this.readVariable(variable).replace(/"[^"]*"|'[^']*'|#/g, (part) =>
+    const text = (entry?.slice(variable.length + 1) ?? "").replace(/"[^"]*"|'[^']*'|#/g, (part) =>
       part === "#" ? '"#"' : part.replaceAll("\\", "\\\\"),
     );
     const words = expandArgumentFiles(parseArgumentFile(text), (file) => this.readStartupFile(file));

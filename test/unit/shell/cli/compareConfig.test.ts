@@ -40,9 +40,13 @@ const MAIN = "org.apache.zookeeper.server.quorum.QuorumPeerMain";
     rmSync(directory, { recursive: true, force: true });
   });
 
-  async function start(options: readonly string[], env: Record<string, string> = {}): Promise<string> {
-    const child = spawn("/bin/sh", ["-c", "echo; read line", "java", ...options, MAIN, file], {
-      env: { LANG: "C.UTF-8", ...env },
+  async function start(
+    options: readonly string[],
+    env: Record<string, string> = {},
+    charset = ["-Dfile.encoding=UTF-8"],
+  ): Promise<string> {
+    const child = spawn("/bin/sh", ["-c", "echo; read line", "java", ...charset, ...options, MAIN, file], {
+      env,
       cwd: directory,
     });
     jvm = child;
@@ -69,6 +73,7 @@ const MAIN = "org.apache.zookeeper.server.quorum.QuorumPeerMain";
     admin = createServer((_, response) => response.end(JSON.stringify(properties))).listen(0, "127.0.0.1");
     await once(admin, "listening");
     configure(`admin.enableServer=true\nadmin.serverPort=${(admin.address() as AddressInfo).port}`);
+    properties["file.encoding"] = "UTF-8";
     properties["zookeeper.admin.enableServer"] = "true";
     properties["zookeeper.admin.serverPort"] = String((admin.address() as AddressInfo).port);
   }
@@ -82,22 +87,10 @@ const MAIN = "org.apache.zookeeper.server.quorum.QuorumPeerMain";
     expect(await compare(pid, flags)).to.equal("");
   });
 
-  it("warns about non-ASCII passwords if the JVM has no UTF-8 locale", async () => {
-    const pid = await start([], { LC_ALL: "C" });
-    expect(await compare(pid)).to.match(/^warn: .* hashes non-ASCII passwords differently/);
-    expect(await compare(pid, "-Dfile.encoding=US-ASCII")).to.equal("");
-  });
-
-  it("warns about KRB5_CONFIG, which only Zabra reads", async () => {
-    const pid = await start([]);
-    const before = process.env["KRB5_CONFIG"];
-    process.env["KRB5_CONFIG"] = "/opt/krb5.conf";
-    try {
-      expect(await compare(pid)).to.match(/^warn: .*\/opt\/krb5.conf \(KRB5_CONFIG\), which Java ignores/);
-    } finally {
-      if (before === undefined) delete process.env["KRB5_CONFIG"];
-      else process.env["KRB5_CONFIG"] = before;
-    }
+  it("warns if neither an option nor the AdminServer reveals the charset", async () => {
+    const pid = await start([], { LANG: "de_CH.UTF-8" }, []);
+    for (const flags of ["", "-Dfile.encoding=US-ASCII"])
+      expect(await compare(pid, flags)).to.match(/^warn: cannot determine Apache ZooKeeper's charset/);
   });
 
   const limit = "-Dzookeeper.maxCnxns=16";
