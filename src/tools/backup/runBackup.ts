@@ -9,7 +9,7 @@ import { delay, steadyMs, wallMs } from "../../node/realTime.ts";
 import { connectionHelp } from "../connection/connectionForm.ts";
 import { isAdminAddress } from "../transfer/adminSnapshot.ts";
 import { backupTime, clockFault } from "../transfer/backupNames.ts";
-import { findObserverDirectory, findStaleReason } from "../transfer/observerDirectory.ts";
+import { findObserverDirectory, findStaleReason, notesName } from "../transfer/observerDirectory.ts";
 import { countText, withProgress } from "../transfer/progressLine.ts";
 import { readToolWords, stopSignal } from "../transfer/toolWords.ts";
 import { removeOld, type Retention } from "./removeOld.ts";
@@ -128,7 +128,7 @@ async function checkObserver(from: string, { count, days }: Retention, signal: A
   if (count === undefined && days === undefined) return say(`zabra backup: ${problem}; check zabra observe`);
   throw new ZabraError(
     `${problem}, and no backup was taken or deleted`,
-    "start zabra observe, or omit --keep and --keep-days to copy the data as it is",
+    `start zabra observe, or omit --keep and --keep-days to copy the data as it is. If a member has taken over the directory, delete its file ${notesName}`,
     { code: "FAILED" },
   );
 }

@@ -1,3 +1,4 @@
+import type { AclEntry } from "../../client/aclForm.ts";
 import { connect, type ConnectOptions } from "../../client/node/nodeClient.ts";
 import { NoAuthError, SessionClosedRequireAuthError } from "../../client/zooKeeperErrors.ts";
 import { isLoopback } from "../../shell/config/listenAddress.ts";
@@ -35,6 +36,7 @@ export class AccessPolicy {
   readonly #client: ConnectOptions;
   #restriction: keyof typeof restrictionReasons | null = "unknown";
   #isRootListable = false;
+  #isRootAclOpen = (): boolean => true;
 
   constructor(options: ObserveOptions, client: ConnectOptions) {
     this.#options = options;
@@ -59,7 +61,13 @@ export class AccessPolicy {
 
   /** Whether the names of top-level znodes may appear in metrics. */
   get showsNames(): boolean {
-    return !this.isRestricted && this.#isRootListable;
+    return !this.isRestricted && this.#isRootListable && this.#isRootAclOpen();
+  }
+
+  /** Makes a change of the root's ACL take effect at once, and not only after the next probe. */
+  followRootAcl(readAcl: () => readonly AclEntry[]): void {
+    this.#isRootAclOpen = () =>
+      readAcl().some(({ scheme, perms }) => scheme === "world" && perms.includes("r"));
   }
 
   /**

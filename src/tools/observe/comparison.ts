@@ -28,6 +28,8 @@ const undigestedMax = 10;
 const inFlightMax = 2000;
 /** After this time without a digest that fits, the operator is told that nothing is being proven. */
 const unprovenMs = 60_000;
+const fullWalkAdvice =
+  "The observer's state is unproven until it has read every znode from every server; if ACLs prevent that, pass a super user with --auth-file";
 const rootSync = SyncRequest.encode({ path: "/" });
 /** The address of a client that the leader does not tell. */
 const elsewhere = { remoteAddress: "elsewhere" };
@@ -99,8 +101,14 @@ export class Comparison {
   }
 
   /** Whether a znode or a digest differs, and the cause is not known yet. */
-  get isUndecided(): boolean {
-    return (this.#reads?.suspectPath ?? null) !== null || this.isCharsetSuspected;
+  get #isUndecided(): boolean {
+    const { suspectPath = null, awaitsFullWalk = false } = this.#reads ?? {};
+    return suspectPath !== null || awaitsFullWalk || this.isCharsetSuspected;
+  }
+
+  /** Whether the voters differ, or a difference is undecided. */
+  get hasOpenDifference(): boolean {
+    return this.proof.voterGroups.length > 0 || this.#isUndecided;
   }
 
   get evidence(): Evidence {
@@ -108,7 +116,7 @@ export class Comparison {
     const { aclsCompared = 0, aclsSkipped = 0 } = this.#reads ?? {};
     const isStalled = this.#hasDigests ? this.#isDoubtTold : steadyMs() - this.#lastRead.ms > unprovenMs;
     let state: Evidence["state"] =
-      isStalled || this.isUndecided || compared + aclsCompared === 0 ? "unproven" : "ok";
+      isStalled || this.#isUndecided || compared + aclsCompared === 0 ? "unproven" : "ok";
     if (voterGroups.length > 0) state = "voters-differ";
     if (this.#server.context.machines.core === null) state = "disconnected";
     if (this.differentAt !== null) state = "different";
@@ -260,9 +268,10 @@ export class Comparison {
   #abandonDigests(zxid: bigint): void {
     this.#charsetSearch = "done";
     this.digests.clear();
+    this.#reads?.requireFullWalk();
     this.#server.context.log.warn(
       `the leader's digests differ from ${formatHex(zxid)} on, but no differing znode was found; ${charsetHint}. ` +
-        "The observer compares znodes instead until it restarts",
+        `The observer compares znodes instead until it restarts. ${fullWalkAdvice}`,
     );
     this.#switchToReads();
   }
@@ -344,11 +353,14 @@ export class Comparison {
     if (groups === this.#searchedGroups) return;
     this.#searchedGroups = groups;
     const found = (await this.#reads?.search([])) ?? null;
-    if (found !== null && this.#reads !== null) this.#reads.suspectPath = found.path;
-    else
-      this.#server.context.log.warn(
-        `the digests of the voters ${groups} differ, but no differing znode was found; with non-ASCII paths, different JVM charsets explain this`,
-      );
+    if (found !== null && this.#reads !== null) {
+      this.#reads.suspectPath = found.path;
+      return;
+    }
+    this.#reads?.requireFullWalk();
+    this.#server.context.log.warn(
+      `the digests of the voters ${groups} differ, but no differing znode was found; with non-ASCII paths, different JVM charsets can explain this. ${fullWalkAdvice}`,
+    );
   }
 
   async stop(): Promise<void> {

@@ -23,6 +23,7 @@ import type { ObservedFolder } from "./observedFolder.ts";
 import type { ObserveOptions } from "./observeOptions.ts";
 import { ObserverAccessControl, ObserverRequiredLogin } from "./observerAuth.ts";
 import { formatMetrics, omitZnodeNames } from "./observerMetrics.ts";
+import { copyZnode } from "./znodeComparison.ts";
 import type { ReportLine } from "./reportLines.ts";
 
 /** Why an observation ends. */
@@ -122,7 +123,8 @@ export class Observation implements Guest {
   }
 
   opened(server: GuestServer): void {
-    const { found, client, folder, members, tell, end } = this.#parts;
+    const { found, client, folder, members, policy, tell, end } = this.#parts;
+    policy.followRootAcl(() => copyZnode(server.data.tree, "/", -1)?.acl ?? []);
     if (folder.hasChanged(server.data)) this.changedAt = server.data.lastZxid;
     else folder.checkHistory(server.data, found);
     folder.note({ members: memberPlaces(members) });

@@ -27,6 +27,8 @@ import { impossible, type FoundEnsemble } from "./findEnsemble.ts";
 export interface FolderNotes {
   /** What the observer last wrote to myid. Missing in directories of earlier releases. */
   readonly id?: string;
+  /** The process that last started as the observer. Missing in directories of earlier releases. */
+  readonly pid?: number;
   /** Election addresses of the members, as `host:port`. */
   readonly members?: readonly string[];
   /** Whether the first snapshot was asked for, and when the last one after it was, in ms since 1970. */
@@ -117,7 +119,7 @@ export class ObservedFolder {
     if (!isKnown) this.#made = { topFolder: first ?? null };
     // It has every znode, whatever its ACL.
     chmodSync(path, 0o700);
-    this.note({ id: String(sid) });
+    this.note({ id: String(sid), pid: process.pid });
     replaceFile(join(path, "myid"), Buffer.from(`${sid}\n`));
   }
 

@@ -66,6 +66,8 @@ export class ReadProof {
   aclsSkipped = 0;
   /** A znode that differs, until enough servers have answered to tell who is wrong. Each round reads it. */
   suspectPath: string | null = null;
+  /** Set by `requireFullWalk` until one walk has compared all of every znode with every server. */
+  awaitsFullWalk = false;
   /** Resolves after the first round. */
   readonly started: Promise<void>;
   readonly #host: ReadProofHost;
@@ -76,6 +78,8 @@ export class ReadProof {
   readonly #written = new Set<string>();
   readonly #done: Promise<void>;
   #walk = new TreeWalk();
+  /** Whether the current walk has missed a part of a znode, or a server. */
+  #hasWalkSkipped = false;
   /** The znode that was reported last. Each round reads it again. */
   #reported: ZnodeDifference | null = null;
 
@@ -93,6 +97,13 @@ export class ReadProof {
   /** A transaction has changed a znode. */
   written(path: string): void {
     if (this.#written.size < readsMax / 2 && !/^\/zookeeper(\/|$)/.test(path)) this.#written.add(path);
+  }
+
+  /** Digests differ, and only a walk that skips nothing can show that the trees are equal all the same. */
+  requireFullWalk(): void {
+    this.awaitsFullWalk = true;
+    // The current walk may have passed the znode that differs.
+    this.#hasWalkSkipped = true;
   }
 
   /** Closes the sessions. */
@@ -133,7 +144,11 @@ export class ReadProof {
     const tree = this.#host.tree();
     const serverCount = this.#sessions.connected.length;
     if (tree === null || serverCount === 0 || this.#stopped.signal.aborted) return;
-    if (this.#walk.isDone) this.#walk = new TreeWalk();
+    if (this.#walk.isDone) {
+      this.awaitsFullWalk &&= this.#hasWalkSkipped;
+      this.#hasWalkSkipped = false;
+      this.#walk = new TreeWalk();
+    }
     const reported = this.#reported;
     const { suspectPath } = this;
     const watched = [...new Set([reported?.path ?? [], suspectPath ?? []].flat())];
@@ -141,7 +156,7 @@ export class ReadProof {
     this.#written.clear();
     for (const path of this.#walk.next(tree, readsMax - paths.size - watched.length)) paths.add(path);
     for (const path of watched) paths.delete(path);
-    const dataBytesMax = this.#host.hasDigests() ? smallDataBytes : Infinity;
+    const dataBytesMax = this.#host.hasDigests() && !this.awaitsFullWalk ? smallDataBytes : Infinity;
     const readings = await this.#read([
       ...copyZnodes(tree, watched, Infinity),
       ...copyZnodes(tree, [...paths], dataBytesMax),
@@ -171,6 +186,8 @@ export class ReadProof {
   }
 
   #count(results: readonly ZnodeResult[]): void {
+    const isWithheld = results.includes("hidden") || results.includes("partial");
+    if (isWithheld || results.length < this.#addressCount) this.#hasWalkSkipped = true;
     if (results.includes("different")) return;
     if (results.some((result) => result !== "hidden")) this.compared++;
     if (results.length > 0 && results.every((result) => result === "same")) this.aclsCompared++;

@@ -253,7 +253,8 @@ class ObserveRun {
   async #finish(ending: Ending): Promise<number> {
     const { server, guest } = this.#running ?? {};
     const { state, compared, aclsCompared, aclsSkipped } = guest?.evidence ?? noEvidence;
-    const isInDoubt = state === "voters-differ" || guest?.comparison.isUndecided === true;
+    // The state does not show a difference while the observer is disconnected.
+    const isInDoubt = guest !== undefined && guest.comparison.hasOpenDifference;
     const isInStep = (guest?.server.context.machines.core ?? null) !== null;
     // What has no excuse when the observation ends must not pass for "no difference".
     const late =

@@ -47,11 +47,15 @@ export async function findStaleReason(directory: string, signal: AbortSignal): P
   const readHeartbeat = (): number | undefined =>
     statSync(join(directory, heartbeatName), { throwIfNoEntry: false })?.mtimeMs;
   const first = readHeartbeat();
-  if (first === undefined && (await userOfFolder(directory)) === null) return "is not running";
+  const user = await userOfFolder(directory);
+  if (first === undefined && user === null) return "is not running";
+  // A member that has taken over with the same ID has no heartbeat, nor has an observer of an earlier release.
+  const observerPid = /"pid":(\d+)/.exec(readIfPresent(join(directory, notesName)) ?? "")?.[1];
+  if (user !== null && String(user.pid) !== observerPid) return null;
   for (const untilMs = steadyMs() + heartbeatTimeoutMs; steadyMs() < untilMs;) {
     await delay(heartbeatMs / 5, undefined, { signal });
     if ((readHeartbeat() ?? first) !== first) return null;
   }
-  if (first === undefined) return "has not synchronized with a leader, or is of an earlier release";
+  if (first === undefined) return "has not synchronized with a leader";
   return `is down or has had no leader since ${new Date(first).toISOString()}`;
 }

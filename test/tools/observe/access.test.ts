@@ -55,6 +55,20 @@ describe("access to the observer", function () {
     feed.web.terminate();
   });
 
+  it("stops showing znode names as soon as the root cannot be listed", async () => {
+    setup = await ObservedEnsemble.start();
+    const zk = await setup.connect();
+    const first = await setup.observe().line();
+    const copy = await setup.connect(first["connectString"]);
+    await zk.create("/customer", "data");
+    await copy.sync();
+    expect((await get(first, "metrics"))[1]).to.include("customer");
+    await zk.setAcl("/", [{ scheme: "world", id: "anyone", perms: "cdwa" }]);
+    await copy.sync();
+    expect((await get(first, "metrics"))[1]).not.to.include("customer");
+    expect((await get(first, "commands/monitor"))[0]).to.equal(401);
+  });
+
   it("requires credentials if the ensemble does, and says which", async () => {
     setup = await ObservedEnsemble.start({
       "enforce.auth.enabled": true,

@@ -2,6 +2,7 @@ import { expect } from "chai";
 import { execFile } from "node:child_process";
 import { chmodSync, mkdirSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { startServer } from "../../../src/index.ts";
 import { programWords } from "../../support/programWords.ts";
 import { ObservedEnsemble } from "./observedEnsemble.ts";
 
@@ -53,6 +54,20 @@ describe("the observer's data directory", function () {
     const { code, stderr } = await run("backup", backups, "--from", setup.dataDir, "--keep", "1");
     expect(stderr).to.include("has not synchronized with a leader");
     expect(code).to.equal(1);
+  });
+
+  it("is backed up with --keep while a server runs on it with the same ID", async () => {
+    const observer = setup.observe();
+    await observer.line();
+    await observer.stop();
+    const server = await startServer({ dataDir: setup.dataDir });
+    try {
+      const backups = join(setup.scratch, "backups");
+      const result = await run("backup", backups, "--from", setup.dataDir, "--quiet", "--keep", "1");
+      expect(result).to.deep.equal({ code: 0, stderr: "" });
+    } finally {
+      await server.stop();
+    }
   });
 
   it("is copied privately before the first write, and displaces no backup once the observer is down", async () => {

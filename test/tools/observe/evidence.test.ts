@@ -64,6 +64,16 @@ describe("the observer's evidence", function () {
     expect((await observer.stop()).code).to.equal(1);
   });
 
+  it("keeps a difference among the voters when it loses its leader", async () => {
+    await corruptFollower("10.20.30.40");
+    const observer = setup.observe();
+    await observer.line(({ event }) => event === "voters-differ");
+    await Promise.all(setup.ensemble.members.map((member) => member.stop()));
+    await observer.line(({ state }) => state === "disconnected");
+    expect((await observer.stop()).code).to.equal(1);
+    expect(observer.lines.at(-1)).to.include({ end: "stopped" }).and.not.have.property("differ");
+  });
+
   /** Restarts a follower with one bit of its log flipped. */
   async function corruptFollower(needle: string): Promise<TestMember> {
     await Promise.all(setup.ensemble.members.map(synced));
@@ -113,6 +123,24 @@ describe("the observer's evidence", function () {
     await observer.line();
     await observer.stop();
     expect(observer.lines.at(-1)?.["aclsSkipped"]).to.be.above(0);
+  });
+
+  it("stays unproven if digests differ, a path is not ASCII and a znode cannot be read", async () => {
+    const observer = setup.observe();
+    const first = await observer.line();
+    const zk = await setup.connect();
+    await zk.create("/zürich");
+    await zk.create("/secret", "hidden data", { acl: [{ scheme: "ip", id: "10.9.8.7", perms: "r" }] });
+    await (await setup.connect(first["connectString"])).sync();
+    // After a kill, the observer has no record of its digest that would reveal the change.
+    await observer.stop("SIGKILL");
+    changeByte(setup.dataDir, "log", "hidden data");
+    const again = setup.observe();
+    await again.line();
+    for (const data of ["1", "2", "3"]) await zk.set("/zürich", data);
+    await again.line(({ event }) => event === "proof");
+    expect((await again.stop()).code).to.equal(1);
+    expect(again.lines.at(-1)).to.include({ state: "unproven" }).and.not.have.property("differ");
   });
 
   for (const [part, needle] of [

@@ -44,8 +44,8 @@ export class Observer {
     }
   }
 
-  stop(): Observer["ended"] {
-    this.#child.kill("SIGTERM");
+  stop(signal: NodeJS.Signals = "SIGTERM"): Observer["ended"] {
+    this.#child.kill(signal);
     return this.ended;
   }
 }
