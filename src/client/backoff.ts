@@ -17,9 +17,9 @@ export class Backoff {
     this.#startedMs = world.nowMs();
   }
 
-  /** Waits before the next attempt. Resolves early when `signal` fires. */
-  async wait(signal: AbortSignal | undefined): Promise<void> {
-    if (signal?.aborted === true) return;
+  /** Waits before the next attempt. Resolves early when one of the signals fires. */
+  async wait(...signals: (AbortSignal | undefined)[]): Promise<void> {
+    if (signals.some((signal) => signal?.aborted === true)) return;
     const world = this.#world;
     if (world !== null && world.nowMs() - this.#startedMs > delayMsMax) this.#delayMs = delayMsMin;
     this.#startedMs = Infinity;
@@ -27,7 +27,10 @@ export class Backoff {
     this.#delayMs = Math.min(2 * this.#delayMs, delayMsMax);
     const cancels: (() => void)[] = [];
     await new Promise<void>((resolve) => {
-      cancels.push(world?.after(ms, resolve) ?? after(ms, resolve), onAbort(signal, resolve));
+      cancels.push(
+        world?.after(ms, resolve) ?? after(ms, resolve),
+        ...signals.map((signal) => onAbort(signal, resolve)),
+      );
     });
     for (const cancel of cancels) cancel();
   }

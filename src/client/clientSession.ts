@@ -13,6 +13,7 @@ import {
 } from "./call.ts";
 import type { ClientWorld, ServerAddress } from "./clientWorld.ts";
 import { LastingFault } from "./lastingFault.ts";
+import { multiOps } from "./multiForm.ts";
 import { ServerConnection, type Welcome } from "./serverConnection.ts";
 import { ServerList } from "./serverList.ts";
 import { SessionProof } from "./sessionProof.ts";
@@ -31,7 +32,7 @@ import {
 /** A server has at least so long for its first answer, in ms. */
 export const welcomeMsMin = 1000;
 /** A connection that has lasted so long was good, in ms. */
-const goodMs = 1000;
+export const goodMs = 1000;
 
 /** Most reasons that are kept for the message. */
 const reasonsMax = 7;
@@ -50,7 +51,7 @@ export interface SessionEnd {
 export interface Entrance {
   logIn(ask: Ask, server: ServerAddress): Promise<void>;
   /** `sinceZxid` is the last zxid that the session has seen. */
-  renewWatches(ask: Ask, sinceZxid: bigint): Promise<void>;
+  renewWatches(ask: Ask, sinceZxid: bigint, isLongOutage: boolean): Promise<void>;
   onEvent(event: WatcherEvent, zxid: bigint): void;
 }
 
@@ -86,6 +87,8 @@ export class ClientSession {
   /** Until when the session lives for certain. */
   readonly proof: SessionProof;
   readonly world: ClientWorld;
+  /** Counts the calls that may have left an ephemeral znode or a watch in this session. */
+  acquisitions = 0;
   readonly #options: SessionOptions;
   readonly #servers: ServerList;
   #isRefreshing = false;
@@ -268,13 +271,15 @@ export class ClientSession {
     this.#wake = () => {};
   }
 
+  get #isLongOutage(): boolean {
+    return this.world.nowMs() - this.#disconnectedMs > this.#timeoutMs;
+  }
+
   /** Uses one connection from its beginning to its end. */
   async #connectOnce(): Promise<void> {
     // A server with older data drops the connection without saying why. Suspect that once the session timeout
     // has passed, or after the first failure if there is no other server to try.
-    const suspectsDataLoss =
-      this.world.nowMs() - this.#disconnectedMs > this.#timeoutMs ||
-      (this.#servers.length === 1 && this.#servers.isRoundOver);
+    const suspectsDataLoss = this.#isLongOutage || (this.#servers.length === 1 && this.#servers.isRoundOver);
     const server = this.#servers.take();
     const connection = new ServerConnection(
       this.world,
@@ -357,7 +362,7 @@ export class ClientSession {
         const why = "the session has expired because the servers came back with older data; connect again";
         return this.#finish("expired", new SessionExpiredError("", why));
       }
-      await this.#entrance.renewWatches(ask, sinceZxid);
+      await this.#entrance.renewWatches(ask, sinceZxid, this.#isLongOutage);
     } catch (error) {
       if (error instanceof AuthFailedError || error instanceof SessionClosedRequireAuthError)
         this.#finish("auth-failed", error);
@@ -428,12 +433,19 @@ export class ClientSession {
   }
 }
 
-/** Returns true if the ensemble lacks a zxid. A member that merely lags behind has it after a sync. */
+/**
+ * Returns true if the ensemble assigns a zxid that the client has already seen. A low zxid in the reply to a
+ * read or a sync proves nothing: followers lack the zxid that starts an epoch, a read-only server may have
+ * shown an uncommitted transaction, and a deposed ZooKeeper leader still responds to a sync.
+ */
 async function hasLostData(ask: Ask, seenZxid: bigint): Promise<boolean> {
   if (seenZxid === 0n) return false;
-  // Read first, because a server that is current may be unable to sync.
+  // Read first, because a server that is current may be unable to commit.
   const read = await ask(OpCode.exists, { path: "/", watch: false }).catch(unless(NoAuthError, { zxid: 0n }));
-  return read.zxid < seenZxid && (await ask(OpCode.sync, { path: "/" })).zxid < seenZxid;
+  if (read.zxid >= seenZxid) return false;
+  // A quorum commits this transaction even if the check fails, and it changes nothing.
+  const { zxid } = await ask(OpCode.multi, multiOps([{ check: "/" }], String));
+  return zxid <= seenZxid;
 }
 
 function lossOf({ path, bytes, isSuspect }: AnyCall): ConnectionLossError {

@@ -121,9 +121,10 @@ export class ClientWatches {
 
   /**
    * Sets all watches again on a connection. If the servers have gone on since `sinceZxid`, the readers are
-   * told that they may have missed something.
+   * told that they may have missed something. After a long outage they always are, because servers that were
+   * restored from a backup can have different data at the same zxid.
    */
-  async renew(ask: Ask, sinceZxid: bigint): Promise<void> {
+  async renew(ask: Ask, sinceZxid: bigint, isLongOutage: boolean): Promise<void> {
     const gapZxid = (this.#gapZxid ??= sinceZxid);
     // Recursive watches go last.
     const all = [...this.#plain.values(), ...this.#recursive.values()].filter(({ isSet }) => isSet);
@@ -142,7 +143,8 @@ export class ClientWatches {
         this.#batchLength = Math.max(batchLengthMin, this.#batchLength / 2);
         throw error;
       });
-      if (zxid > gapZxid) for (const { readers } of batch) for (const reader of readers) reader.miss(zxid);
+      if (isLongOutage || zxid > gapZxid)
+        for (const { readers } of batch) for (const reader of readers) reader.miss(zxid);
     }
     this.#gapZxid = null;
   }

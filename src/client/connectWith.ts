@@ -78,7 +78,7 @@ export async function connectWith(
       await logIn(world, ask, { ...form, auth: identities }, place);
       isFirst = false;
     },
-    renewWatches: (ask, sinceZxid) => watches.renew(ask, sinceZxid),
+    renewWatches: (...args) => watches.renew(...args),
     onEvent: (event, zxid) => watches.onEvent(event, zxid),
   });
   void session.ended.then(({ reason, error }) => watches.end(reason === "closed" ? null : error));

@@ -1,11 +1,12 @@
 import { until, untilGone } from "./changedPaths.ts";
 import { holdPlace, type HeldLock } from "./holding.ts";
-import { childOf, isRetryable, namesIn, newMark, remove } from "./lostAnswers.ts";
+import { childOf, namesIn, newMark, remove } from "./lostAnswers.ts";
 import type { MultiOp } from "./multiForm.ts";
 import { NamedPlace } from "./namedPlace.ts";
 import { checkOptions, signal as signalKind, type OptionKinds } from "../core/optionKinds.ts";
 import { checkRecipe, count, recipeAcl, type AclOptions } from "./recipeCall.ts";
 import { requestKinds, type RequestOptions } from "./requestOptions.ts";
+import { Retries } from "./retries.ts";
 import type { ZooKeeper } from "./zooKeeper.ts";
 import { NodeExistsError, NoNodeError } from "./zooKeeperErrors.ts";
 
@@ -107,6 +108,7 @@ async function tryEnter(
   { members, acl, signal }: DoubleBarrierOptions,
 ): Promise<boolean> {
   const readyPath = childOf(folder, ready);
+  const retries = new Retries(zk);
   for (;;) {
     const { hasReady, inside, waiting } = await readState(zk, folder, signal);
     // If its znode is missing, the caller creates it again.
@@ -117,9 +119,9 @@ async function tryEnter(
       { check: inside[0] ?? own },
       hasReady ? { set: readyPath, data: "" } : { create: readyPath, acl },
     ];
-    await zk.multi(ops, { signal }).catch((error: unknown) => {
-      if (!(error instanceof NoNodeError || error instanceof NodeExistsError || isRetryable(error)))
-        throw error;
+    await zk.multi(ops, { signal }).catch(async (error: unknown) => {
+      if (!(error instanceof NoNodeError || error instanceof NodeExistsError))
+        await retries.wait(error, signal);
     });
   }
 }

@@ -112,7 +112,7 @@ function hold(zk: ZooKeeper, place: Place, { what, path, token, watch }: Holding
     if (isOutage) outageListeners.get(zk)?.(error);
   };
   const verify = async (): Promise<void> => {
-    const stat = await again(() => zk.exists(path));
+    const stat = await again(zk, () => zk.exists(path));
     if (stat?.czxid !== token || stat.ephemeralOwner !== session.id) lose("its znode was deleted", true);
   };
   const follow = async (): Promise<void> => {
@@ -147,10 +147,13 @@ function hold(zk: ZooKeeper, place: Place, { what, path, token, watch }: Holding
 }
 
 async function leaveSoon(zk: ZooKeeper, place: Place): Promise<void> {
+  const session = sessionOf(zk);
   let cancel = (): void => {};
-  const unproven = new Promise<void>((resolve) => (cancel = sessionOf(zk).proof.whenTooOld(resolve)));
+  const unproven = new Promise<void>((resolve) => (cancel = session.proof.whenTooOld(resolve)));
   try {
     await Promise.race([place.leave(), unproven]);
+    // The znode exists until the server has processed the close.
+    if (session.isClosing) await session.ended;
   } finally {
     cancel();
   }

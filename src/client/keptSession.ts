@@ -1,5 +1,5 @@
 import { Backoff } from "./backoff.ts";
-import type { ClientSession } from "./clientSession.ts";
+import { goodMs, type ClientSession } from "./clientSession.ts";
 import { abortable } from "./inTurn.ts";
 import { LastingFault } from "./lastingFault.ts";
 import { LockLostError, outageListeners } from "./lockLoss.ts";
@@ -7,9 +7,10 @@ import { checkOptions, shown, type OptionKinds } from "../core/optionKinds.ts";
 import { asError } from "../core/thrown.ts";
 import { callback } from "./recipeCall.ts";
 import { requestKinds, type RequestOptions } from "./requestOptions.ts";
+import { retryableErrors, retryListeners } from "./retries.ts";
 import { tell } from "./sessionEvents.ts";
 import { sessionOf, type ZooKeeper } from "./zooKeeper.ts";
-import { ConnectionLossError, SessionExpiredError } from "./zooKeeperErrors.ts";
+import { ConnectionLossError, NotReadOnlyError, SessionExpiredError } from "./zooKeeperErrors.ts";
 
 export interface KeepOptions {
   /**
@@ -18,8 +19,8 @@ export interface KeepOptions {
    */
   readonly setup?: Task<unknown>;
   /**
-   * Receives the cause of each retry, and a `ConnectionLossError` once per session timeout during an outage.
-   * Without it, connection errors go to `console.warn`.
+   * Receives the cause of each retry, and an error once per session timeout during an outage or while a
+   * recipe's request keeps failing. Without it, the errors go to `console.warn`.
    */
   readonly onError?: (error: unknown) => unknown;
 }
@@ -34,6 +35,8 @@ export interface KeptSession {
    * Runs `task` in the current session and resolves with its result. If the task fails because its session,
    * connection or lock was lost, it runs again, so it must be safe to repeat. Rejects with any other error of
    * the task, and with a `SessionExpiredError` after `close`. `signal` stops the retries.
+   *
+   * If the failed attempt may have left a lock, an ephemeral znode or a watch, the session is replaced first.
    */
   run<T>(task: Task<T>, options?: RequestOptions): Promise<T>;
   /**
@@ -52,6 +55,8 @@ type Open = (signal: AbortSignal) => Promise<ZooKeeper>;
 interface ReadySession {
   readonly zk: ZooKeeper;
   readonly ended: AbortSignal;
+  /** Ends this session so that a new one follows. */
+  readonly replace: (why: string) => void;
 }
 
 const keepKinds: OptionKinds<KeepOptions> = { setup: callback, onError: callback };
@@ -65,7 +70,7 @@ export function keepSession(open: Open, options: KeepOptions = {}): KeptSession 
     throw new TypeError(`keepSession takes a function such as () => connect(…), and not ${shown(open)}`);
   checkOptions("keepSession", options, keepKinds);
   const closing = new AbortController();
-  const { onError = warnOfConnectionLoss } = options;
+  const { onError = warnOfRetry } = options;
   let present: ReadySession | null = null;
   let end: { readonly error: unknown } | null = null;
   const waiters = new Set<() => void>();
@@ -115,9 +120,9 @@ export function keepSession(open: Open, options: KeepOptions = {}): KeptSession 
   };
 }
 
-function warnOfConnectionLoss(error: unknown): void {
+function warnOfRetry(error: unknown): void {
   // oxlint-disable-next-line no-console
-  if (error instanceof ConnectionLossError) console.warn(`zabra/client: ${error.message}; retrying`);
+  console.warn(`zabra/client: ${asError(error).message}; retrying`);
 }
 
 function isUsable({ zk, ended }: ReadySession): boolean {
@@ -131,7 +136,7 @@ function isCausedBy(error: unknown, ...classes: (new () => Error)[]): boolean {
 }
 
 function isRecoverable(error: unknown): boolean {
-  return isCausedBy(error, ConnectionLossError, SessionExpiredError, LockLostError);
+  return isCausedBy(error, ...retryableErrors, NotReadOnlyError, SessionExpiredError, LockLostError);
 }
 
 async function runTask<T>(
@@ -144,15 +149,19 @@ async function runTask<T>(
   for (;;) {
     signal?.throwIfAborted();
     const ready = await nextReady(signal);
-    backoff.start(sessionOf(ready.zk).world);
+    const session = sessionOf(ready.zk);
+    const { acquisitions } = session;
+    backoff.start(session.world);
     try {
       return await task(ready.zk, ready.ended);
     } catch (error) {
       if (!isRecoverable(error)) throw error;
       // The end of a session is reported once, not for each task.
       if (!isUsable(ready)) continue;
-      tell(onError, error);
-      await backoff.wait(signal);
+      // Tasks share the session, so only its end is certain to release everything that this attempt holds.
+      if (session.acquisitions === acquisitions) tell(onError, error);
+      else ready.replace(`a task failed: ${asError(error).message}`);
+      await backoff.wait(signal, ready.ended);
     }
   }
 }
@@ -187,18 +196,21 @@ async function use(
 ): Promise<void> {
   const session = sessionOf(zk);
   const ended = new AbortController();
-  const ready = { zk, ended: ended.signal };
   void zk.closed.then(({ error }) => ended.abort(error));
   const stopReports = reportOutages(session, onError);
-  // Even if the session survives, only a new `setup` restores the locks and group memberships that it lost.
-  const lockLost = new Promise<never>((_, reject) =>
-    outageListeners.set(zk, ({ message }) => {
-      const error = new SessionExpiredError("", `the session is replaced because ${message}`);
+  retryListeners.set(zk, (error) => tell(onError, error));
+  let replace: ReadySession["replace"] = () => {};
+  const replaced = new Promise<never>((_, reject) => {
+    replace = (why) => {
+      const error = new SessionExpiredError("", `the session is replaced because ${why}`);
       reject(error);
       ended.abort(error);
-    }),
-  );
-  lockLost.catch(() => {});
+    };
+  });
+  replaced.catch(() => {});
+  // Even if the session survives, only a new `setup` restores the locks and group memberships that it lost.
+  outageListeners.set(zk, ({ message }) => replace(message));
+  const ready = { zk, ended: ended.signal, replace };
   const run = async (): Promise<void> => {
     try {
       await setup?.(zk, ended.signal);
@@ -212,7 +224,7 @@ async function use(
   };
   try {
     closing.throwIfAborted();
-    await abortable(Promise.race([run(), zk.closed, lockLost]), closing);
+    await abortable(Promise.race([run(), zk.closed, replaced]), closing);
     const { reason, error } = await zk.closed;
     if (reason !== "closed") throw error;
   } catch (error) {
@@ -230,21 +242,30 @@ async function use(
   }
 }
 
-/** Calls `onError` once per session timeout while the session has no connection. Returns a stop function. */
+/** Calls `onError` once per session timeout while there is no stable connection. Returns a stop function. */
 function reportOutages(session: ClientSession, onError: KeepOptions["onError"]): () => void {
-  let cancel = (): void => {};
+  let cancelReport: (() => void) | null = null;
+  let cancelRecovery = (): void => {};
   const schedule = (outageMs: number): void => {
-    cancel = session.world.after(session.timeoutMs, () => {
-      tell(onError, new ConnectionLossError("", `no connection for ${outageMs} ms: ${session.lastReasons}`));
+    cancelReport = session.world.after(session.timeoutMs, () => {
+      const what = session.state === "connecting" ? "connection" : "stable connection";
+      tell(onError, new ConnectionLossError("", `no ${what} for ${outageMs} ms: ${session.lastReasons}`));
       schedule(outageMs + session.timeoutMs);
     });
   };
+  const endOutage = (): void => {
+    cancelReport?.();
+    cancelReport = null;
+  };
   const stopListening = session.onState((state) => {
-    cancel();
-    if (state === "connecting") schedule(session.timeoutMs);
+    cancelRecovery();
+    if (state !== "connecting")
+      cancelRecovery = session.world.after(Math.min(goodMs, session.timeoutMs / 3), endOutage);
+    else if (cancelReport === null) schedule(session.timeoutMs);
   });
   return () => {
-    cancel();
+    endOutage();
+    cancelRecovery();
     stopListening();
   };
 }

@@ -2,16 +2,10 @@ import { toHexString } from "../../protocol/longs.ts";
 import { requestBytesUsual } from "./call.ts";
 import { bytesOf, type Data } from "./createForm.ts";
 import type { CreateOptions } from "./requestOptions.ts";
+import { Retries } from "./retries.ts";
 import { unless } from "./unless.ts";
 import type { ZooKeeper } from "./zooKeeper.ts";
-import {
-  ConnectionLossError,
-  NoAuthError,
-  NodeExistsError,
-  NoNodeError,
-  SessionMovedError,
-  ThrottledOpError,
-} from "./zooKeeperErrors.ts";
+import { NoAuthError, NodeExistsError, NoNodeError } from "./zooKeeperErrors.ts";
 
 /** How often a write with a caller's data is sent. The data may be why the connections are lost. */
 const triesMax = 16;
@@ -37,25 +31,21 @@ export function triesFor(data: readonly Data[]): number {
   return data.reduce((sum, each) => sum + bytesOf(each).length, 0) > requestBytesUsual ? 1 : triesMax;
 }
 
-/** Returns true if a short request may succeed when it is sent again. */
-export function isRetryable(error: unknown): boolean {
-  return [ConnectionLossError, SessionMovedError, ThrottledOpError].some((each) => error instanceof each);
-}
-
 /** Sends a short request until it has an answer. It must do no harm if the servers do it twice. */
-export async function again<T>(send: () => Promise<T>): Promise<T> {
+export async function again<T>(zk: ZooKeeper, send: () => Promise<T>, signal?: AbortSignal): Promise<T> {
+  const retries = new Retries(zk);
   for (;;) {
     try {
       return await send();
     } catch (error) {
-      if (!isRetryable(error)) throw error;
+      await retries.wait(error, signal);
     }
   }
 }
 
 /** Deletes a znode, if it is there. Nobody else may create one of that name meanwhile. */
 export function remove(zk: ZooKeeper, path: string): Promise<void> {
-  return again(() => zk.delete(path)).catch(unless(NoNodeError, undefined));
+  return again(zk, () => zk.delete(path)).catch(unless(NoNodeError, undefined));
 }
 
 /** Creates a folder with its parents, unless it is there. The servers delete a container once empty. */
@@ -66,7 +56,7 @@ export async function createFolder(
   { acl, signal }: CreateOptions,
 ): Promise<void> {
   try {
-    await again(() => zk.create(path, "", { mode, acl, parents: true, signal }));
+    await again(zk, () => zk.create(path, "", { mode, acl, parents: true, signal }), signal);
   } catch (error) {
     // NoNode: a container above it was just deleted, and the caller retries.
     if (error instanceof NodeExistsError || error instanceof NoNodeError) return;

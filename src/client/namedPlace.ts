@@ -1,9 +1,10 @@
 import { toHexString } from "../../protocol/longs.ts";
 import type { AclForm } from "./aclForm.ts";
 import type { Data } from "./createForm.ts";
-import { again, childOf, createFolder, isRetryable, parentOf, remove, triesFor } from "./lostAnswers.ts";
+import { again, childOf, createFolder, parentOf, remove, triesFor } from "./lostAnswers.ts";
 import type { MultiOp } from "./multiForm.ts";
 import { cleanUpAfterReconnect } from "./restoredZnodes.ts";
+import { Retries } from "./retries.ts";
 import { unless } from "./unless.ts";
 import type { ZooKeeper } from "./zooKeeper.ts";
 import {
@@ -61,7 +62,7 @@ export class NamedPlace {
     const { czxids, patterns, czxidMax = 0n } = owned.get(zk) ?? {};
     for (const path of await ephemerals) {
       if (patterns?.has(patternOf(zk, path)) !== true) continue;
-      const stat = await again(() => zk.exists(path));
+      const stat = await again(zk, () => zk.exists(path));
       if (stat === null || stat.czxid > czxidMax || czxids?.has(stat.czxid) === true) continue;
       const restored = new NamedPlace(zk, path, undefined);
       restored.#own(stat.czxid);
@@ -104,20 +105,24 @@ export class NamedPlace {
     }
   }
 
-  /** Deletes the znode and does `ops`, all or nothing. Resolves with false if the znode was gone before. */
-  async leaveWith(ops: readonly MultiOp[]): Promise<boolean> {
+  /**
+   * Deletes the znode and does `ops`, all or nothing. Resolves with false if the znode was gone before.
+   * `wereApplied` decides that if a reply was lost and the znode is gone.
+   */
+  async leaveWith(ops: readonly MultiOp[], wereApplied?: () => Promise<boolean>): Promise<boolean> {
+    const retries = new Retries(this.#zk);
     let wasSent = false;
     while (this.#mayExist) {
       // After this write, which changes nothing, reads show all writes of the session before it.
       if (this.#isUncertain)
         await remove(this.#zk, childOf(this.path, "none")).catch(unless(NoAuthError, null));
-      if (!(await again(() => this.#isOwn(undefined)))) break;
+      if (!(await again(this.#zk, () => this.#isOwn(undefined)))) return wasSent && (wereApplied?.() ?? true);
       wasSent = true;
       try {
         await this.#zk.multi([{ delete: this.path }, ...ops]);
         this.#own(null);
       } catch (error) {
-        if (!isRetryable(error)) throw error;
+        await retries.wait(error);
         this.#isUncertain = true;
       }
     }

@@ -3,9 +3,9 @@ import { until } from "./changedPaths.ts";
 import { fullPath } from "./chroot.ts";
 import { bytesOf, type Data } from "./createForm.ts";
 import { holdPlace, type HeldLock } from "./holding.ts";
-import { inTurn } from "./inTurn.ts";
+import { abortable, inTurn } from "./inTurn.ts";
 import { LockLostError } from "./lockLoss.ts";
-import { childOf, createFolder, namesIn } from "./lostAnswers.ts";
+import { again, childOf, createFolder, namesIn } from "./lostAnswers.ts";
 import { NamedPlace } from "./namedPlace.ts";
 import { checkOptions, text, type OptionKinds } from "../core/optionKinds.ts";
 import { packItem, unpackItem } from "./queueItemForm.ts";
@@ -14,7 +14,7 @@ import { checkRecipe, recipeAcl, type AclOptions } from "./recipeCall.ts";
 import { requestKinds, type RequestOptions } from "./requestOptions.ts";
 import { unless } from "./unless.ts";
 import { writeOnce } from "./writeOnce.ts";
-import type { ZooKeeper } from "./zooKeeper.ts";
+import { sessionOf, type ZooKeeper } from "./zooKeeper.ts";
 import { NoNodeError, SessionExpiredError } from "./zooKeeperErrors.ts";
 
 export interface QueueOptions extends AclOptions {
@@ -38,8 +38,11 @@ export interface TakenItem extends HeldLock {
   readonly data: Uint8Array;
   /** All messages of the item, of which `data` is the first. Only Curator's `putMulti` writes several. */
   readonly messages: readonly Uint8Array[];
-  /** Removes the item for good. Rejects if the lock was gone before: another taker may get the item then. */
-  done(): Promise<void>;
+  /**
+   * Removes the item for good. Rejects if the lock was gone before: another taker may get the item then.
+   * `signal` ends the wait, but not the removal.
+   */
+  done(options?: RequestOptions): Promise<void>;
 }
 
 const queueKinds: OptionKinds<QueueOptions> = { lockPath: text, acl: recipeAcl };
@@ -80,6 +83,8 @@ export function queue(zk: ZooKeeper, path: string, options: QueueOptions = {}): 
     },
     async take(given = {}) {
       checkOptions("take", given, requestKinds);
+      // The call may lock an item after its task has failed.
+      sessionOf(zk).acquisitions++;
       return inTurn(taker, "take", given.signal, async () => {
         if (!hasFolders) await createFolders(given.signal);
         return taker.take(given.signal);
@@ -175,8 +180,9 @@ class Taker {
         if (!(error instanceof NoNodeError)) throw error;
         return error.path === path;
       };
+      const isRemoved = async (): Promise<boolean> => (await again(zk, () => zk.exists(path))) === null;
       try {
-        return isDone && (await place.leaveWith([{ delete: path }]).catch(goneWithItem));
+        return isDone && (await place.leaveWith([{ delete: path }], isRemoved).catch(goneWithItem));
       } finally {
         await place.leave();
       }
@@ -186,10 +192,12 @@ class Taker {
       void (await (left ??= finish()).catch(unless(SessionExpiredError, false)));
     const held = await holdPlace(zk, "lock", { reach, leave }, signal).catch(unless(NoNodeError, null));
     if (held === null) return null;
-    const done = async (): Promise<void> => {
+    const done = async (given: RequestOptions = {}): Promise<void> => {
+      checkOptions("done", given, requestKinds);
+      given.signal?.throwIfAborted();
       isDone = true;
-      await held.release();
-      if ((await left) !== true)
+      const removed = held.release().then(() => left);
+      if ((await abortable(removed, given.signal)) !== true)
         throw new LockLostError(`the item ${path} is not done: its lock was gone before`);
     };
     const [data = new Uint8Array(0)] = messages;

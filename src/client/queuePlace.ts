@@ -98,7 +98,7 @@ export class QueuePlace {
         // The servers do the writes of a session in order. After this one, which changes nothing, reads show
         // all before.
         await remove(zk, this.#pathOf(`${this.#mark}none`));
-        const names = await again(() => namesIn(zk, this.#folder, undefined));
+        const names = await again(zk, () => namesIn(zk, this.#folder, undefined));
         for (const name of names) if (name.startsWith(this.#mark)) await remove(zk, this.#pathOf(name));
       } else if (this.#name !== null) {
         await remove(zk, this.#pathOf(this.#name));

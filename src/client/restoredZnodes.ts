@@ -20,7 +20,7 @@ export function cleanUpAfterReconnect(zk: ZooKeeper, cleanup: Cleanup): void {
   const stop = sessionOf(zk).onState((state) => {
     if (state !== "connected") return;
     // The requests that waited for the connection are sent first.
-    const ephemerals = Promise.resolve().then(() => again(() => zk.ephemerals()));
+    const ephemerals = Promise.resolve().then(() => again(zk, () => zk.ephemerals()));
     // ZooKeeper before 3.6 closes the connection at this request, which would cause endless reconnects.
     ephemerals.catch((error: unknown) => error instanceof UnimplementedError && stop());
     // After a failure, the next reconnect tries again.

@@ -197,6 +197,7 @@ export class ZooKeeper {
   async multi(ops: readonly MultiOp[], options?: RequestOptions): Promise<MultiResult[]> {
     checkOptions("multi", options, requestKinds);
     const record = multiOps(ops, (path, isOpen) => this.#full(path, isOpen));
+    for (const op of ops) if ("create" in op) this.#countEphemeral(op);
     const results = await this.#ask(OpCode.multi, "", record, options);
     return multiResults(ops, results, (path) => shownPath(path, this.#chroot));
   }
@@ -289,11 +290,17 @@ export class ZooKeeper {
    */
   watch(path: string, options: WatchOptions = {}): Watch {
     checkOptions("watch", options, watchKinds);
+    this.#session.acquisitions++;
     return this.#watches.add(this.#full(path), options.recursive === true);
+  }
+
+  #countEphemeral({ mode }: Pick<CreateOptions, "mode">): void {
+    if (mode?.startsWith("ephemeral") === true) this.#session.acquisitions++;
   }
 
   async #create(path: string, full: string, data: Data, options: CreateOptions): Promise<string> {
     const { type, record } = createOp(full, data, options);
+    this.#countEphemeral(options);
     const answer = await this.#ask(type, path, record, options);
     return shownPath(answer.path ?? full, this.#chroot);
   }

@@ -78,6 +78,7 @@ describe("the life of sessions of the client library", () => {
   it("begins a setup again that works for as long as its session lasts", async () => {
     let rounds = 0;
     const kept = keepSession(open, {
+      onError: () => {},
       async setup(zk) {
         for await (const _ of follow(zk, "/config"))
           await (++rounds === 1 ? server.expire(zk.session.id) : zk.close());
@@ -116,7 +117,7 @@ describe("the life of sessions of the client library", () => {
   });
 
   it("runs a task again after it has lost its session or its lock, but not after its own error", async () => {
-    await using kept = keepSession(open);
+    await using kept = keepSession(open, { onError: () => {} });
     let attempts = 0;
     const result = await kept.run(async (zk) => {
       await using held = await lock(zk, "/lock");
@@ -135,8 +136,40 @@ describe("the life of sessions of the client library", () => {
     expect(await waiting).to.be.instanceOf(SessionExpiredError);
   });
 
+  for (const [what, acquire] of Object.entries({
+    "a lock": (zk: ZooKeeper) => lock(zk, "/lock"),
+    "a job": (zk: ZooKeeper) => queue(zk, "/jobs").take(),
+    "an ephemeral znode": (zk: ZooKeeper) => zk.create("/me", "", { mode: "ephemeral" }),
+  }))
+    it(`releases ${what} of a failed attempt before it runs the task again`, async () => {
+      const errors: unknown[] = [];
+      await using kept = keepSession(open, { onError: (error) => errors.push(error) });
+      await kept.run((zk) => queue(zk, "/jobs").put("job"));
+      await server.fault({ do: "drop-request", on: { op: "setData" } });
+      await kept.run(async (zk) => {
+        await acquire(zk);
+        await zk.set("/jobs", "result");
+      });
+      expect(errors.join()).to.include("the session is replaced because a task failed");
+    });
+
+  it("keeps the session if the failed attempt acquired nothing", async () => {
+    await using kept = keepSession(open, { onError: () => {} });
+    const held = await kept.run((zk) => lock(zk, "/lock"));
+    const fault = await server.fault({ do: "drop-request", on: { op: "setData" } });
+    await kept.run((zk) => zk.set("/lock", "result"));
+    expect([fault.hits.length, held.lost.aborted]).to.deep.equal([1, false]);
+  });
+
+  it("retries a throttled put", async () => {
+    await using zk = await open();
+    await server.fault({ do: "error", code: "ThrottledOp", on: { op: "multi" } });
+    await queue(zk, "/jobs").put("job");
+    expect(await zk.children("/jobs")).to.have.length(1);
+  });
+
   it("elects again after an expiry, and ends with the signal", async () => {
-    await using kept = keepSession(open);
+    await using kept = keepSession(open, { onError: () => {} });
     const ending = new AbortController();
     const tokens: bigint[] = [];
     for await (const term of leaderLatch(kept, "/leader", { signal: ending.signal })) {

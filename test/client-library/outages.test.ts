@@ -1,6 +1,12 @@
 import "../../src/core/disposeSymbol.ts";
 import { expect } from "chai";
-import { SessionExpiredError, type HeldLock, type ZooKeeper } from "../../src/client/clientNames.ts";
+import {
+  ConnectionLossError,
+  SessionExpiredError,
+  ThrottledOpError,
+  type HeldLock,
+  type ZooKeeper,
+} from "../../src/client/clientNames.ts";
 import { connectWith } from "../../src/client/connectWith.ts";
 import * as recipes from "../../src/client/recipes.ts";
 import { SeededRandom } from "../simulation/random.ts";
@@ -119,6 +125,107 @@ describe("the client library in a long outage", () => {
     ensemble.killAll(outageMs, [oldDisk, ...ensemble.backUp().slice(1)]);
     await sleep(1);
     for (const zk of clients) expect(await zk.ephemerals()).to.have.length(1);
+  });
+
+  scenario("keeps its session on a follower that lacks the zxid that starts the epoch", async () => {
+    // One address, as behind a load balancer.
+    let port = 1;
+    const open = machine.open.bind(machine);
+    machine.open = (server, events) => open({ ...server, port }, events);
+    const zk = await connectWith(machine, "a:1", { sessionTimeoutMs: 10 * sessionTimeoutMs });
+    await zk.create("/mine", "", { mode: "ephemeral" });
+    await sleep(100);
+    ensemble.killAll(0);
+    await sleep(600);
+    port = [1, 2, 3].find((sid) => ensemble.process(BigInt(sid)) === ensemble.leader) ?? 0;
+    machine.cutOff(0);
+    await zk.exists("/");
+    port = (port % 3) + 1;
+    machine.cutOff(0);
+    expect(await zk.ephemerals()).to.deep.equal(["/mine"]);
+  });
+
+  scenario("reports missed events after a long outage even if the zxid is unchanged", async () => {
+    const zk = await machine.connect();
+    const watch = zk.watch("/a");
+    await zk.sync();
+    // Only the client's clock jumps, so the session survives without a new transaction.
+    const nowMs = machine.nowMs.bind(machine);
+    machine.cutOff(0);
+    await new Promise((resolve) => zk.on("connecting", resolve));
+    machine.nowMs = () => nowMs() + outageMs;
+    expect((await watch.next()).value?.type).to.equal("missed");
+  });
+
+  scenario("keepSession reports connections that keep dropping", async () => {
+    const errors: unknown[] = [];
+    await using kept = keepSession(() => machine.connect(), { onError: (error) => errors.push(error) });
+    await kept.session();
+    for (let i = 0; i < 5; i++) {
+      await (await kept.session()).exists("/");
+      machine.cutOff(0);
+      await sleep(sessionTimeoutMs / 4);
+    }
+    expect(String(errors[0])).to.include("connection for 1500 ms");
+  });
+
+  scenario("backs off and reports a release that stays throttled", async () => {
+    const errors: unknown[] = [];
+    await using kept = keepSession(() => machine.connect(), { onError: (error) => errors.push(error) });
+    const zk = await kept.session();
+    const held = await lock(zk, "/lock");
+    const remove = zk.delete.bind(zk);
+    const untilMs = machine.nowMs() + outageMs;
+    let requests = 0;
+    zk.delete = async (path) => {
+      requests++;
+      await sleep(1);
+      if (machine.nowMs() < untilMs) throw new ThrottledOpError(path);
+      return remove(path);
+    };
+    await held.release();
+    expect(requests).to.be.below(12);
+    expect(errors[0]).to.be.instanceOf(ThrottledOpError);
+  });
+
+  scenario("keepSession cancels the backoff of a task when it is closed", async () => {
+    const kept = keepSession(() => machine.connect(), { onError: () => void kept.close() });
+    let failedMs = 0;
+    await rejection(
+      kept.run(() => {
+        failedMs = machine.nowMs();
+        throw new ThrottledOpError();
+      }),
+    );
+    expect(machine.nowMs() - failedMs).to.be.below(50);
+  });
+
+  scenario("resolves a release during a close only when the session has ended", async () => {
+    const zk = await machine.connect();
+    const released = (await lock(zk, "/lock")).release();
+    void zk.close();
+    await released;
+    expect(zk.session.state).to.equal("closed");
+  });
+
+  scenario("stops waiting for done when its signal fires", async () => {
+    const jobs = queue(await machine.connect(), "/jobs");
+    await jobs.put("job");
+    const job = await jobs.take();
+    ensemble.killAll(100 * sessionTimeoutMs);
+    const controller = new AbortController();
+    const done = rejection(job.done({ signal: controller.signal }));
+    controller.abort();
+    expect(await done).to.equal(controller.signal.reason);
+  });
+
+  scenario("rejects done if its request is lost and its lock is deleted", async () => {
+    const zk = await machine.connect();
+    const jobs = queue(zk, "/jobs");
+    await jobs.put("job");
+    const job = await jobs.take();
+    zk.multi = () => zk.delete(job.path).then(() => Promise.reject(new ConnectionLossError()));
+    expect((await rejection(job.done())).message).to.include("is not done");
   });
 
   scenario("deletes released lock nodes that a restore has brought back, and no others", async () => {

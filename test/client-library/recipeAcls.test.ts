@@ -1,5 +1,6 @@
 import { expect } from "chai";
 import * as client from "../../src/client/node/nodeClient.ts";
+import { unless } from "../../src/client/unless.ts";
 import { startTestServer, type TestServer } from "../../src/testing/startTestServer.ts";
 import { rejection } from "./rejection.ts";
 
@@ -123,5 +124,15 @@ describe("the ACL option of recipes", () => {
         /^TypeError: acl is .*at least "cdrw"$/,
       );
     expect(await owner.exists("/unusable")).to.equal(null);
+  });
+
+  it("protects an unused lock whose parent has a persistent child", async () => {
+    await owner.create("/billing/keep", "", { acl: "creator", parents: true });
+    await (await client.lock(owner, "/billing/lock", { acl: "creator" })).release();
+    // The server does this to an empty container.
+    await owner.delete("/billing/lock").catch(unless(client.NoNodeError, undefined));
+    expect(await rejection(stranger.delete("/billing"))).to.be.instanceOf(client.NotEmptyError);
+    expect(await rejection(stranger.delete("/billing/keep"))).to.be.instanceOf(client.NoAuthError);
+    expect(await rejection(client.lock(stranger, "/billing/lock"))).to.be.instanceOf(client.NoAuthError);
   });
 });

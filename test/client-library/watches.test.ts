@@ -188,7 +188,7 @@ describe("a watch of the client library", () => {
     await other.create("/a");
     // After a failed attempt, the client checks for data loss with an exists and a sync.
     await server.fault({ do: "reset", on: { op: "connect" } });
-    const lost = await server.fault({ do: "reset", on: { op: "sync" } });
+    const lost = await server.fault({ do: "reset", on: { op: "multi" } });
     await other.setAcl("/", [{ scheme: "world", id: "anyone", perms: "cdwa" }]);
     await cut();
     await zk.children("/b");
