@@ -194,7 +194,7 @@ describe("the client library in a long outage", () => {
     await rejection(
       kept.run(() => {
         failedMs = machine.nowMs();
-        throw new ThrottledOpError();
+        throw new ConnectionLossError();
       }),
     );
     expect(machine.nowMs() - failedMs).to.be.below(50);
