@@ -49,7 +49,7 @@ export async function findStaleReason(directory: string, signal: AbortSignal): P
   const first = readHeartbeat();
   const user = await userOfFolder(directory);
   if (first === undefined && user === null) return "is not running";
-  // A member that has taken over with the same ID has no heartbeat, nor has an observer of an earlier release.
+  // There is no heartbeat from a member that took over with the same ID, or from an earlier release.
   const observerPid = /"pid":(\d+)/.exec(readIfPresent(join(directory, notesName)) ?? "")?.[1];
   if (user !== null && String(user.pid) !== observerPid) return null;
   for (const untilMs = steadyMs() + heartbeatTimeoutMs; steadyMs() < untilMs;) {
