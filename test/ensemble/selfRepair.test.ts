@@ -106,9 +106,9 @@ describe("a member whose data is damaged", function () {
     await Promise.all([member.start({ "admin.serverPort": 0 }), behind.start({ "admin.serverPort": 0 })]);
     expect(await said).to.include("waits until a majority without it has a leader");
     // Two voters that hear each other elect within a fifth of a second.
-    const heard = /is damaged[^]*looking for ([1-9]|\d\d)[\d.]* s; server \d does not answer/;
+    const heard = /is damaged[^]*looking for ([1-9]|\d\d)[\d.]* s; server \d is unresponsive/;
     while (!heard.test((await askHttp(member.adminPort, "/readyz")).body));
-    const named = `without a vote, for damaged or missing data: server ${member.sid}`;
+    const named = `cannot vote because of corrupt or missing data: server ${member.sid}`;
     while (!(await askHttp(behind.adminPort, "/readyz")).body.includes(named));
     expect(await word(behind.port, "srvr")).to.include("not currently serving");
     expect(await filesIn(dataOf(member))).to.deep.equal(before);

@@ -113,8 +113,7 @@ export type CertificateUser = (typeof certificateUsers)[number];
 
 /** Returns why the server does not work at all. Null if it works, with or without a leader. */
 export function whyNotLive(life: LifeState): HealthReason | null {
-  if (life === "failed")
-    return { code: "ended", text: "the server has failed and ends; its log has the reason" };
+  if (life === "failed") return { code: "ended", text: "the server has failed and is exiting; see its log" };
   return life === "stopped" ? { code: "ended", text: "the server has ended" } : null;
 }
 
@@ -135,7 +134,7 @@ export function healthReasons(facts: HealthFacts): readonly HealthReason[] {
 
 function loadingText({ nodes, expectedNodes, transactions }: LoadProgress): string {
   if (transactions !== null)
-    return `loading data: the snapshot is loaded, and ${transactions} later transactions are replayed so far`;
+    return `loading data: the snapshot is loaded, and ${transactions} transactions have been replayed`;
   const share = expectedNodes > nodes ? `, about ${Math.floor((nodes / expectedNodes) * 100)} %` : "";
   return `loading data: ${nodes} znodes of the snapshot so far${share}`;
 }
@@ -155,9 +154,9 @@ function whyNoLeader(contact: LookingContact): readonly HealthReason[] {
   const { forMs, silent, withoutData = [], damage = null, waitReason = null } = contact;
   const causes = silent.length === 0 ? [] : [silentText(silent)];
   if (withoutData.length > 0)
-    causes.push(`without a vote, for damaged or missing data: ${named(withoutData)}`);
+    causes.push(`cannot vote because of corrupt or missing data: ${named(withoutData)}`);
   if (waitReason !== null) causes.push(waitReason);
-  const why = causes.join("; ") || "the election is not decided yet";
+  const why = causes.join("; ") || "the election is in progress";
   const reason = { code: "no_leader", text: `no leader: looking for ${seconds(forMs)}; ${why}` } as const;
   return damage === null ? [reason] : [{ code: "damaged", text: damage }, reason];
 }
@@ -165,14 +164,12 @@ function whyNoLeader(contact: LookingContact): readonly HealthReason[] {
 function whyLeaderAlone(contact: LeadingContact, patienceMs: number): readonly HealthReason[] {
   const { isEstablished, forMs, quorumSilentMs, silent } = contact;
   if (!isEstablished) {
-    const missing = silent.length === 0 ? "" : `; not up to date: ${named(silent)}`;
-    return [
-      { code: "synchronising", text: `elected, and waiting for a quorum for ${seconds(forMs)}${missing}` },
-    ];
+    const missing = silent.length === 0 ? "" : `; not synchronized: ${named(silent)}`;
+    return [{ code: "synchronising", text: `elected, waiting for a quorum for ${seconds(forMs)}${missing}` }];
   }
   if (quorumSilentMs <= patienceMs) return [];
   const time = quorumSilentMs === Infinity ? "" : ` for ${seconds(quorumSilentMs)}`;
-  return [{ code: "no_quorum", text: `no quorum has answered${time}; ${silentText(silent)}` }];
+  return [{ code: "no_quorum", text: `quorum lost${time}; ${silentText(silent)}` }];
 }
 
 function whyLearnerAlone(contact: LearningContact, patienceMs: number): readonly HealthReason[] {
@@ -180,12 +177,12 @@ function whyLearnerAlone(contact: LearningContact, patienceMs: number): readonly
   // An observer may learn from a follower.
   const master = `the ${state === "following" ? "leader" : "master"} (server ${masterSid})`;
   if (!isEstablished)
-    return [{ code: "synchronising", text: `synchronising with ${master} for ${seconds(forMs)}` }];
+    return [{ code: "synchronising", text: `synchronizing with ${master} for ${seconds(forMs)}` }];
   const reasons: HealthReason[] = [];
   if (masterSilentMs > patienceMs)
     reasons.push({
       code: "leader_silent",
-      text: `nothing has come from ${master} for ${seconds(masterSilentMs)}`,
+      text: `no response from ${master} for ${seconds(masterSilentMs)}`,
     });
   if (uncommittedMs > patienceMs) reasons.push(notCommitted(uncommittedMs));
   return reasons;
@@ -198,38 +195,38 @@ function whyNotServed(facts: HealthFacts, patienceMs: number): readonly HealthRe
   if (syncingMs > patienceMs)
     reasons.push({
       code: "slow_disk",
-      text: `the disk has not finished a sync of the log for ${seconds(syncingMs)}`,
+      text: `transaction log fsync pending for ${seconds(syncingMs)}`,
     });
   if (uncommittedMs > patienceMs) reasons.push(notCommitted(uncommittedMs));
   if (memory !== "enough")
     reasons.push({
       code: "memory_short",
-      text: `memory is ${memory}: writes that grow the tree are refused${memory === "full" ? ", and new sessions" : ""}`,
+      text: `memory is ${memory === "full" ? "full: new sessions and" : "low:"} writes that grow the tree are rejected`,
     });
   if (!servesClients)
     reasons.push({
       code: "clients_not_served",
-      text: "this server leads and serves no clients (leaderServes=no); the other members serve them",
+      text: "the leader does not accept clients (leaderServes=no)",
     });
   for (const user of expiredFor)
     reasons.push({
       code: "certificate_expired",
-      text: `the certificate for ${user} has expired: they refuse it, and connect no more`,
+      text: `the certificate for ${user} has expired: they cannot open new TLS connections`,
     });
   return reasons;
 }
 
 function notCommitted(ms: number): HealthReason {
-  return { code: "not_committed", text: `a write has waited for its commit for ${seconds(ms)}` };
+  return { code: "not_committed", text: `commit pending for ${seconds(ms)}` };
 }
 
 function silentText(sids: readonly bigint[]): string {
-  return `${named(sids)} ${sids.length === 1 ? "does" : "do"} not answer`;
+  return `${named(sids)} ${sids.length === 1 ? "is" : "are"} unresponsive`;
 }
 
 function named(sids: readonly bigint[]): string {
   const last = sids.at(-1);
-  if (last === undefined) return "the others";
+  if (last === undefined) return "the other servers";
   return sids.length === 1 ? `server ${last}` : `servers ${sids.slice(0, -1).join(", ")} and ${last}`;
 }
 

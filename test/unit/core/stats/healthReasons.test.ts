@@ -54,37 +54,37 @@ describe("readiness", () => {
       "loading: loading data: 250000 znodes of the snapshot so far, about 25 %",
     ]);
     expect(why({ life: "starting", loading: { ...loading, transactions: 7 } })).to.deep.equal([
-      "loading: loading data: the snapshot is loaded, and 7 later transactions are replayed so far",
+      "loading: loading data: the snapshot is loaded, and 7 transactions have been replayed",
     ]);
   });
 
   it("is missing without a leader, and names the silent voters", () => {
     const contact = { state: "looking", forMs: 12_300, silent: [2n, 3n] } as const;
     expect(why({ contact })).to.deep.equal([
-      "no_leader: no leader: looking for 12 s; servers 2 and 3 do not answer",
+      "no_leader: no leader: looking for 12 s; servers 2 and 3 are unresponsive",
     ]);
     expect(why({ contact: { ...contact, forMs: 120, silent: [] } })).to.deep.equal([
-      "no_leader: no leader: looking for 0.1 s; the election is not decided yet",
+      "no_leader: no leader: looking for 0.1 s; the election is in progress",
     ]);
   });
 
   it("is missing while servers synchronise", () => {
     const contact = { ...leads, isEstablished: false, forMs: 3000, silent: [2n] };
     expect(why({ contact })).to.deep.equal([
-      "synchronising: elected, and waiting for a quorum for 3 s; not up to date: server 2",
+      "synchronising: elected, waiting for a quorum for 3 s; not synchronized: server 2",
     ]);
     expect(why({ contact: { ...follows, isEstablished: false, forMs: 3000 } })).to.deep.equal([
-      "synchronising: synchronising with the leader (server 3) for 3 s",
+      "synchronising: synchronizing with the leader (server 3) for 3 s",
     ]);
   });
 
-  it("ends when no quorum has answered a leader for two ticks", () => {
+  it("ends when quorum lost a leader for two ticks", () => {
     expect(why({ contact: { ...leads, quorumSilentMs: 2 * tickTimeMs } })).to.deep.equal([]);
     expect(
       why({ contact: { ...leads, quorumSilentMs: 2 * tickTimeMs + 1, silent: [1n, 2n, 3n] } }),
-    ).to.deep.equal(["no_quorum: no quorum has answered for 4 s; servers 1, 2 and 3 do not answer"]);
+    ).to.deep.equal(["no_quorum: quorum lost for 4 s; servers 1, 2 and 3 are unresponsive"]);
     expect(why({ contact: { ...leads, quorumSilentMs: Infinity, silent: [2n] } })).to.deep.equal([
-      "no_quorum: no quorum has answered; server 2 does not answer",
+      "no_quorum: quorum lost; server 2 is unresponsive",
     ]);
   });
 
@@ -93,45 +93,45 @@ describe("readiness", () => {
       why({ contact: { ...follows, masterSilentMs: 2 * tickTimeMs, uncommittedMs: 2 * tickTimeMs } }),
     ).to.deep.equal([]);
     expect(why({ contact: { ...follows, masterSilentMs: 4600 } })).to.deep.equal([
-      "leader_silent: nothing has come from the leader (server 3) for 4.6 s",
+      "leader_silent: no response from the leader (server 3) for 4.6 s",
     ]);
     expect(why({ contact: { ...follows, uncommittedMs: 4600 } })).to.deep.equal([
-      "not_committed: a write has waited for its commit for 4.6 s",
+      "not_committed: commit pending for 4.6 s",
     ]);
   });
 
   it("ends when the disk does not finish, or writes are not committed", () => {
     expect(why({ syncingMs: 5000, uncommittedMs: 5100 })).to.deep.equal([
-      "slow_disk: the disk has not finished a sync of the log for 5 s",
-      "not_committed: a write has waited for its commit for 5.1 s",
+      "slow_disk: transaction log fsync pending for 5 s",
+      "not_committed: commit pending for 5.1 s",
     ]);
     expect(why({ syncingMs: 2 * tickTimeMs, uncommittedMs: 2 * tickTimeMs })).to.deep.equal([]);
   });
 
   it("ends when memory refuses growth", () => {
     expect(why({ memory: "short" })).to.deep.equal([
-      "memory_short: memory is short: writes that grow the tree are refused",
+      "memory_short: memory is low: writes that grow the tree are rejected",
     ]);
     expect(why({ memory: "full" })).to.deep.equal([
-      "memory_short: memory is full: writes that grow the tree are refused, and new sessions",
+      "memory_short: memory is full: new sessions and writes that grow the tree are rejected",
     ]);
   });
 
   it("is missing in read-only mode, and on a leader that serves no clients", () => {
     const contact = { state: "looking", forMs: 5000, silent: [2n] } as const;
     expect(why({ contact, isReadOnly: true })).to.deep.equal([
-      "no_leader: no leader: looking for 5 s; server 2 does not answer",
+      "no_leader: no leader: looking for 5 s; server 2 is unresponsive",
       "read_only: read-only mode: only reads are served",
     ]);
     expect(why({ contact: leads, servesClients: false })).to.deep.equal([
-      "clients_not_served: this server leads and serves no clients (leaderServes=no); the other members serve them",
+      "clients_not_served: the leader does not accept clients (leaderServes=no)",
     ]);
   });
 
   it("outlasts a certificate, of which operators hear", () => {
     expect(why({ expiredFor: ["clients", "other servers"] })).to.deep.equal([
-      "certificate_expired: the certificate for clients has expired: they refuse it, and connect no more",
-      "certificate_expired: the certificate for other servers has expired: they refuse it, and connect no more",
+      "certificate_expired: the certificate for clients has expired: they cannot open new TLS connections",
+      "certificate_expired: the certificate for other servers has expired: they cannot open new TLS connections",
     ]);
   });
 
@@ -158,7 +158,7 @@ describe("readiness", () => {
   it("ends with the stop, and liveness with the server", () => {
     expect(why({ life: "stopping", contact: leads })).to.deep.equal(["stopping: the server is stopping"]);
     expect(why({ life: "failed" })).to.deep.equal([
-      "ended: the server has failed and ends; its log has the reason",
+      "ended: the server has failed and is exiting; see its log",
     ]);
     expect(whyNotLive("failed")?.code).to.equal("ended");
     expect(whyNotLive("stopped")?.code).to.equal("ended");
