@@ -1,3 +1,4 @@
+import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { parseHex } from "../../../protocol/longs.ts";
 import type { AskTransactions } from "../../core/stats/feedForm.ts";
@@ -11,7 +12,6 @@ const countMax = 100;
 
 /** Finds earlier transactions for all consoles of a server: in the log on disk, and their steps in memory. */
 export class PastTxns {
-  readonly hasLog: boolean;
   readonly #source: OperationsSource;
   readonly #recorder: FeedRecorder;
   #log: LogPages | null = null;
@@ -23,7 +23,12 @@ export class PastTxns {
   constructor(source: OperationsSource, recorder: FeedRecorder) {
     this.#source = source;
     this.#recorder = recorder;
-    this.hasLog = !source.config.disk.memoryOnly;
+  }
+
+  /** The members of `zabra dev --servers` have a data directory, but only on a simulated disk. */
+  get hasLog(): boolean {
+    const { memoryOnly, dataLogDir } = this.#source.config.disk;
+    return !memoryOnly && existsSync(dataLogDir);
   }
 
   /**
