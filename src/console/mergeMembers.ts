@@ -1,4 +1,5 @@
 import type { Member } from "../core/stats/feedForm.ts";
+import { counted, lastingWords, shortMs } from "./timeWords.ts";
 
 /** Servers report once a second. An older report may come from a leader that has since been replaced. */
 export const reportMsMax = 2500;
@@ -23,9 +24,21 @@ export function mergeMembers(members: readonly Member[], reports: readonly Repor
       report?.members.find(({ id }) => id === member.id);
     const self = entryIn(reports.find(({ id }) => id === member.id));
     const atLeader = entryIn(leader);
-    if (self !== undefined) return { ...self, ...atLeader, role: self.role };
+    if (self !== undefined) return atLeader?.role === self.role ? { ...self, ...atLeader } : self;
     const known = reports.flatMap((report) => entryIn(report) ?? []).filter(({ role }) => role !== "unknown");
     const reachable = known.find(({ role, silentMs }) => role !== "gone" && silentMs === undefined);
     return atLeader ?? reachable ?? known.at(0) ?? member;
   });
+}
+
+/** Describes how a merged member keeps up with the leader. */
+export function formatLag({ role, epoch = 0, zxid, behindTxns, behindMs, silentMs }: Member): string {
+  if (silentMs !== undefined)
+    return `no contact${role === "follower" ? " with the leader" : ""} for ${lastingWords(silentMs)}`;
+  if (role === "looking" || role === "read-only") return "no leader";
+  if (role === "leader" || behindTxns === undefined) return "–";
+  // Until the first write of an epoch, only the leader's zxid has that epoch.
+  if (behindTxns === 0) return Number(zxid) < epoch * 2 ** 32 ? "in sync (new epoch)" : "in sync";
+  const lag = `${counted(behindTxns, "transaction")} behind`;
+  return behindMs === undefined ? lag : `${lag} (${shortMs(behindMs)})`;
 }

@@ -33,8 +33,8 @@ class ElectionTeller {
   readonly #voters: readonly number[];
   readonly #votes = new Map<number, Vote>();
   readonly #gone = new Set<number>();
-  /** Voters of which nothing came until the end. */
-  readonly #unheard: readonly number[] = [];
+  /** Voters that sent nothing during the election, and may be partitioned. */
+  readonly #unheard: readonly number[];
   /** First votes wait for each other, because all of them make one scene. */
   #first: Vote[] = [];
 
@@ -42,9 +42,10 @@ class ElectionTeller {
     const { before, self } = election;
     this.#election = election;
     this.#voters = votersOf(members);
-    const isOver = election.events.some((event) => event.kind === "role" && !isSearching(event.role));
-    const heard = new Set(election.events.map((event) => (event.kind === "vote" ? event.from : event.id)));
-    if (isOver) this.#unheard = this.#voters.filter((id) => !heard.has(id));
+    const heard = new Set(
+      election.events.flatMap((event) => (event.kind === "vote" ? [event.from, event.for] : event.id)),
+    );
+    this.#unheard = this.#voters.filter((id) => !heard.has(id));
     const isLost = before !== null && before !== self;
     if (isLost) this.#gone.add(before);
     this.#add({
@@ -123,11 +124,11 @@ class ElectionTeller {
     });
   }
 
-  /** A vote goes to all other voters. */
+  /** A vote goes to all other voters, but is only drawn on links that are known to work. */
   #sent({ from, for: candidate, state }: Vote): Scene["messages"] {
     if (state !== "looking") return [];
     return this.#voters
-      .filter((to) => to !== from && !this.#gone.has(to))
+      .filter((to) => to !== from && !this.#gone.has(to) && !this.#unheard.includes(to))
       .map((to) => ({ from, to, kind: "vote", label: `vote for ${candidate}` }));
   }
 

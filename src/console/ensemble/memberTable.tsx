@@ -1,7 +1,7 @@
 import type { JSX } from "preact";
 import type { Member, ServerEvent } from "../../core/stats/feedForm.ts";
+import { formatLag } from "../mergeMembers.ts";
 import { RoleBadge, Table } from "../parts.tsx";
-import { counted, lastingWords, shortMs } from "../timeWords.ts";
 
 /** Each member's role and replication lag. `id` is the member that serves the page. */
 export function MemberTable({ id, members }: Pick<ServerEvent, "id" | "members">): JSX.Element {
@@ -30,12 +30,4 @@ export function MemberTable({ id, members }: Pick<ServerEvent, "id" | "members">
 
 function consoleLink({ consoleUrl }: Member): JSX.Element | string {
   return consoleUrl === undefined ? "–" : <a href={consoleUrl}>{new URL(consoleUrl).host}</a>;
-}
-
-function formatLag({ role, behindTxns, behindMs, silentMs }: Member): string {
-  if (silentMs !== undefined) return `no contact for ${lastingWords(silentMs)}`;
-  if (role === "leader" || role === "standalone" || behindTxns === undefined) return "–";
-  if (behindTxns === 0) return "in sync";
-  const lag = `${counted(behindTxns, "transaction")} behind`;
-  return behindMs === undefined ? lag : `${lag} (${shortMs(behindMs)})`;
 }

@@ -125,8 +125,8 @@ function roleIn(
   const { isGone, isUnknown, ballot } = scene.marks.get(id) ?? {};
   if (isGone === true || (isNow && role === "gone")) return "gone";
   if (isObserver === true) return "observer";
-  if (isUnknown === true) return "unknown";
   // A member whose vote has not arrived may be following a leader on the other side of a partition.
+  if (isUnknown === true) return isNow ? role : "unknown";
   if (leader === null) return isNow && ballot === undefined ? role : "looking";
   return id === leader ? "leader" : "follower";
 }

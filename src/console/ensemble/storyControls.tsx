@@ -73,7 +73,7 @@ export function Steps({ player }: { readonly player: StoryPlayer }): JSX.Element
             onClick={() => player.stepTo(i)}
           >
             <b>{chapter}</b>
-            <span>{afterMs === null ? "\u00a0" : shortMs(afterMs)}</span>
+            <span>{afterMs === null ? "\u00a0" : `at ${shortMs(afterMs)}`}</span>
           </button>
         </li>
       ))}

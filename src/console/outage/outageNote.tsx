@@ -35,7 +35,8 @@ function currentStatus(): Status {
     const search = other?.search === undefined ? "" : ` ${describeServer(other).text}`;
     return { tone: "bad", title: "No connection.", text: `${stale}${rest}${search}` };
   }
-  if (own?.search !== undefined) return describeServer(own);
+  const status = own === null ? null : describeServer(own);
+  if (status !== null && (status.tone === "bad" || own?.search !== undefined)) return status;
   if (session.state === "read-only")
     return {
       tone: "warning",
@@ -46,7 +47,7 @@ function currentStatus(): Status {
     const text = [`Retrying: ${session.why}`, ...(own?.concerns ?? [])].join("; ");
     return { tone: "warning", title: "No connection.", text: `${text}.` };
   }
-  if (own === null || (session.state === "connecting" && !isLeaderless.value && own.concerns.length === 0))
+  if (status === null || (session.state === "connecting" && status.tone === "good"))
     return { tone: "neutral", title: "Connecting…", text: "Waiting for the server." };
-  return describeServer(own);
+  return status;
 }

@@ -32,14 +32,15 @@ function describeSearch({ id: own, at, members, keptSince = 0 }: Server, search:
     return { tone: "neutral", title: "Election.", text: "Electing a leader." };
   // A member does not know how long a fault had lasted before it started.
   const isFromStart = (ms: number): boolean => at - ms - keptSince < electionMsMax;
-  const duration = `${isFromStart(forMs) ? "at least " : ""}${lastingWords(forMs)}`;
+  const duration = (ms: number): string => `${isFromStart(ms) ? "at least " : ""}${lastingWords(ms)}`;
   const leader = members.find(({ role, silentMs }) => role === "leader" && silentMs === undefined);
+  const lost = silent.find(({ id }) => id === leader?.id);
   // Until its last report has expired, a crashed leader still looks reachable.
-  if (leader !== undefined && forMs > reportMsMax && silent.some(({ id }) => id === leader.id))
+  if (lost !== undefined && forMs > reportMsMax)
     return {
       tone: "bad",
-      title: `Partitioned for ${duration}.`,
-      text: `Member ${own} cannot reach the leader, member ${leader.id}, and cannot accept writes.`,
+      title: `Partitioned for ${duration(lost.forMs)}.`,
+      text: `Member ${own} cannot reach the leader, member ${lost.id}, and cannot accept writes.`,
     };
   const noun = members.length > voters ? "voting member" : "member";
   const need = needed === undefined ? "that is not a quorum" : `a quorum needs ${needed}`;
@@ -48,16 +49,27 @@ function describeSearch({ id: own, at, members, keptSince = 0 }: Server, search:
   const sentences = [
     `Member ${own} reaches ${voters - silent.length} of ${counted(voters, noun)}; ${outcome}.`,
     ...withoutData.map((id) => `Member ${id} cannot vote: its data is corrupt or missing.`),
-    ...describeUnreachable(silent, at, isFromStart),
+    ...describeUnreachable("No contact", silent, at, isFromStart),
   ];
   if (unseen.length >= (needed ?? 1)) sentences.push("They may still have a quorum.");
-  return { tone: "bad", title: `No leader for ${duration}.`, text: sentences.join(" ") };
+  return { tone: "bad", title: `No leader for ${duration(forMs)}.`, text: sentences.join(" ") };
 }
 
 /** Describes an ensemble with a leader. Members whose role is unknown count as neither up nor down. */
-function describeMembers({ members, at, guest }: Server): Status {
-  const missing = members.filter(({ role, silentMs }) =>
-    silentMs === undefined ? ["gone", "looking", "read-only"].includes(role) : silentMs > electionMsMax,
+function describeMembers({ id: own, members, at, guest }: Server): Status {
+  // A deposed leader may not know yet that it has a successor.
+  const leader = members
+    .filter(({ role }) => role === "leader")
+    .sort((a, b) => (b.epoch ?? 0) - (a.epoch ?? 0))
+    .at(0);
+  const stalled = [members.find(({ id }) => id === own), leader].find((member) => member?.isStalled);
+  if (stalled !== undefined && guest === undefined) {
+    const name = members.length === 1 ? "The server" : `Member ${stalled.id} (${stalled.role})`;
+    return { tone: "bad", title: "Writes blocked.", text: `${name} cannot commit writes.` };
+  }
+  const missing = members.filter(
+    ({ role, silentMs = 0, isStalled }) =>
+      isStalled === true || silentMs > electionMsMax || ["gone", "looking", "read-only"].includes(role),
   );
   const isComplete = members.every(({ role }) => role !== "unknown");
   const count = `${members.length - missing.length} of ${members.length} members are in the ensemble.`;
@@ -65,10 +77,12 @@ function describeMembers({ members, at, guest }: Server): Status {
     return describeObserver(guest);
   if (missing.length > 0) {
     const text = [...(isComplete ? [count] : []), ...describeMissing(missing, at)].join(" ");
-    return { tone: "warning", title: "Degraded.", text };
+    const isLeaderLost = leader === undefined ? isComplete : missing.includes(leader);
+    return isLeaderLost
+      ? { tone: "bad", title: "No leader.", text }
+      : { tone: "warning", title: "Degraded.", text };
   }
   if (members.length === 1) return { tone: "good", title: "Healthy.", text: "The server is running." };
-  const leader = members.find(({ role }) => role === "leader");
   const text = leader === undefined ? "" : `Member ${leader.id} is the leader. `;
   return isComplete
     ? { tone: "good", title: "Healthy.", text: `${text}${count}` }
@@ -78,25 +92,43 @@ function describeMembers({ members, at, guest }: Server): Status {
 function describeMissing(missing: readonly Member[], nowMs: number): string[] {
   const silent = missing.flatMap(({ id, silentMs: forMs }) => (forMs === undefined ? [] : { id, forMs }));
   const others = missing.filter(({ silentMs }) => silentMs === undefined);
-  return [...describeUnreachable(silent, nowMs), ...others.map(({ id }) => `Member ${id} has not joined.`)];
+  const subject = missing.some(({ role }) => role === "leader")
+    ? "No contact"
+    : "The leader has had no contact";
+  return [
+    ...describeUnreachable(subject, silent, nowMs),
+    ...others.map(
+      ({ id, isStalled, role }) =>
+        `Member ${id} ${isStalled && role !== "looking" ? "cannot commit writes" : "is not connected to the leader"}.`,
+    ),
+  ];
+}
+
+const lostAtById = new Map<number, number>();
+
+/** Each report yields a slightly different time, which a screen reader would announce again. */
+function stabilize(id: number, lostAt: number): number {
+  if (Math.abs(lostAt - (lostAtById.get(id) ?? 0)) > 500) lostAtById.set(id, lostAt);
+  return lostAtById.get(id) ?? lostAt;
 }
 
 /** Members that were lost in the same second are listed together. */
 function describeUnreachable(
+  subject: string,
   silent: LeaderSearch["silent"],
   nowMs: number,
   isFromStart = (_ms: number): boolean => false,
 ): string[] {
   const idsByTime = new Map<string, number[]>();
   for (const { id, forMs } of silent) {
-    const since = `${clockTime(nowMs - forMs)}${isFromStart(forMs) ? " or earlier" : ""}`;
+    const since = `${clockTime(stabilize(id, nowMs - forMs))}${isFromStart(forMs) ? " or earlier" : ""}`;
     idsByTime.set(since, [...(idsByTime.get(since) ?? []), id]);
   }
   const parts = Array.from(
     idsByTime,
     ([since, ids]) => `member${ids.length > 1 ? "s" : ""} ${listed(ids)} since ${since}`,
   );
-  return parts.length === 0 ? [] : [`No contact with ${parts.join(", ")}.`];
+  return parts.length === 0 ? [] : [`${subject} with ${parts.join(", ")}.`];
 }
 
 /** Describes what `zabra observe` has verified, and what it cannot see. */

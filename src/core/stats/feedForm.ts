@@ -311,6 +311,8 @@ export interface Member {
   readonly isObserver?: true;
   /** For how long nothing has come from it. Missing if it answers, or if this server does not know. */
   readonly silentMs?: number;
+  /** Only in a member's own entry: its health check says that writes through it do not commit. */
+  readonly isStalled?: true;
   readonly epoch?: number;
   /** The last transaction that is on its disk. */
   readonly zxid?: string;

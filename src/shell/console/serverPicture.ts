@@ -4,7 +4,7 @@ import type { QuorumPeer } from "../../core/peer/quorumPeer.ts";
 import type { QuorumConfig } from "../../core/quorum/quorumConfig.ts";
 import type { QuorumServer } from "../../core/quorum/quorumServer.ts";
 import { isWildcard } from "../config/listenAddress.ts";
-import { silentTicksMax } from "../../core/stats/healthReasons.ts";
+import { isReady, silentTicksMax } from "../../core/stats/healthReasons.ts";
 import type { OperationsSource } from "../http/operationsSource.ts";
 import { readiness } from "../views/healthAnswer.ts";
 import { searchedMember, searchPicture } from "./searchPicture.ts";
@@ -27,11 +27,11 @@ export function serverPicture(source: OperationsSource, version: string): Server
   const clientPort = source.health().clients.address.port;
   const common =
     zxid === undefined ? {} : { epoch: machines.peer?.currentEpoch ?? epochOf(zxid), zxid: formatHex(zxid) };
+  const isStalled = !isReady(codes) || codes.includes("not_committed");
+  const own = { id, role, ...common, ...(isStalled ? { isStalled } : {}) } as const;
   const alone: Member = {
-    id,
+    ...own,
     address: `${config.network.clientAddress?.host ?? "localhost"}:${clientPort}`,
-    role,
-    ...common,
   };
   return {
     kind: "server",
@@ -42,9 +42,7 @@ export function serverPicture(source: OperationsSource, version: string): Server
     clientPort: clientPort === -1 ? null : clientPort,
     ...common,
     members:
-      ensemble === null
-        ? [alone]
-        : membersOf(source, machines.peer?.config ?? ensemble.config, { id, role, ...common }, search),
+      ensemble === null ? [alone] : membersOf(source, machines.peer?.config ?? ensemble.config, own, search),
     ...(search === null ? {} : { search }),
     ...(source.guest === undefined ? {} : { guest: source.guest.proof }),
     concerns: reasons.filter((_, i) => !toldElsewhere.has(codes[i])).concat(source.guest?.proofConcern ?? []),
@@ -54,7 +52,7 @@ export function serverPicture(source: OperationsSource, version: string): Server
 function membersOf(
   source: OperationsSource,
   members: QuorumConfig,
-  own: Pick<Member, "id" | "role" | "epoch" | "zxid">,
+  own: Pick<Member, "id" | "role" | "epoch" | "zxid" | "isStalled">,
   search: LeaderSearch | null,
 ): Member[] {
   const servers = Array.from(members.servers.values()).sort((a, b) => Number(a.sid - b.sid));

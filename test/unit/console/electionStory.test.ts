@@ -49,6 +49,11 @@ describe("The story of an election", () => {
     );
   });
 
+  it("draws no votes to members that may be partitioned", () => {
+    const { scenes } = electionStory({ at, self: 1, before: 1, events: [vote(1, 1)] }, members);
+    expect(scenes.flatMap(({ messages }) => messages)).to.deep.equal([]);
+  });
+
   it("counts no observer among the voters, also while nobody knows its role", () => {
     const observer: Member = { id: 4, role: "unknown", isObserver: true, address: "127.0.0.1:2891" };
     const events = [vote(1, 1), vote(2, 1), vote(4, 4)];

@@ -1,5 +1,5 @@
 import { expect } from "chai";
-import { mergeMembers } from "../../../src/console/mergeMembers.ts";
+import { formatLag, mergeMembers } from "../../../src/console/mergeMembers.ts";
 import type { Member } from "../../../src/core/stats/feedForm.ts";
 
 type Role = Member["role"];
@@ -44,10 +44,31 @@ describe("mergeMembers", () => {
     expect(mergedRoles(report(1, 1, ...roles))).to.deep.equal(roles);
   });
 
+  it("ignores the leader's outdated entry for a member that reports another role", () => {
+    const leader = report(2, 1, "gone", "leader");
+    leader.members[0] = { ...leader.members[0], silentMs: 300 };
+    const own = report(1, 1, "follower", "leader");
+    expect(mergeMembers(own.members, [own, leader])[0]).to.deep.equal(own.members[0]);
+  });
+
   it("takes a follower's lag from the leader", () => {
     const leader = report(2, 1, "follower", "leader");
     leader.members[0] = { ...leader.members[0], behindTxns: 7 };
     const [follower] = mergeMembers(leader.members, [report(1, 1, "follower", "leader"), leader]);
     expect(follower.behindTxns).to.equal(7);
+  });
+});
+
+describe("formatLag", () => {
+  const follower: Member = { id: 1, address: "", role: "follower", epoch: 2, behindTxns: 0 };
+
+  it("explains a zxid from the previous epoch", () => {
+    expect(formatLag({ ...follower, zxid: "0x100000011" })).to.equal("in sync (new epoch)");
+    expect(formatLag({ ...follower, zxid: "0x200000001" })).to.equal("in sync");
+  });
+
+  it("says that a member has lost its leader", () => {
+    expect(formatLag({ ...follower, silentMs: 5000 })).to.equal("no contact with the leader for 5 seconds");
+    expect(formatLag({ id: 1, address: "", role: "looking" })).to.equal("no leader");
   });
 });

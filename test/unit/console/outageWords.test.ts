@@ -12,6 +12,12 @@ function statusOf(roles: Member["role"][], more: Partial<ServerEvent> = {}): Sta
   return describeServer({ id: 1, at: now, members, concerns: [], ...more });
 }
 
+/** The status on the page of member 1, in an ensemble that member 3 leads. */
+function statusWith(...changes: Partial<Member>[]): Status {
+  const roles = ["follower", "follower", "leader"] as const;
+  return statusOf([], { members: roles.map((role, i) => ({ id: i + 1, address: "", role, ...changes[i] })) });
+}
+
 const silent = [2, 3].map((id) => ({ id, forMs: 44_000 }));
 const search: LeaderSearch = { forMs: 40_000, voters: 3, needed: 2, isQuorum: false, silent };
 
@@ -30,7 +36,7 @@ describe("The status bar", () => {
 
   it("reports a partition if the page reaches a leader that its member cannot reach", () => {
     expect(statusOf(["looking", "follower", "leader"], { search })).to.include({
-      title: "Partitioned for 40 seconds.",
+      title: "Partitioned for 44 seconds.",
       text: "Member 1 cannot reach the leader, member 3, and cannot accept writes.",
     });
   });
@@ -71,13 +77,45 @@ describe("The status bar", () => {
     expect(statusOf([], { members })).to.deep.equal({
       tone: "warning",
       title: "Degraded.",
-      text: `2 of 3 members are in the ensemble. No contact with member 3 since ${ago(9000)}.`,
+      text: `2 of 3 members are in the ensemble. The leader has had no contact with member 3 since ${ago(9000)}.`,
     });
+  });
+
+  it("reports blocked writes if the page's member or its leader cannot commit", () => {
+    expect(statusWith({ isStalled: true })).to.deep.equal({
+      tone: "bad",
+      title: "Writes blocked.",
+      text: "Member 1 (follower) cannot commit writes.",
+    });
+    expect(statusWith({}, {}, { isStalled: true })).to.include({
+      tone: "bad",
+      text: "Member 3 (leader) cannot commit writes.",
+    });
+  });
+
+  it("reports an outage if the leader is unresponsive or has stepped down", () => {
+    expect(statusWith({}, {}, { silentMs: 5000 }).tone).to.equal("bad");
+    expect(statusWith({}, {}, { role: "looking" }).tone).to.equal("bad");
+  });
+
+  it("does not report an outage because of a deposed leader", () => {
+    const status = statusWith({}, { role: "leader", epoch: 2 }, { epoch: 1, isStalled: true });
+    expect(status.title).to.equal("Degraded.");
+  });
+
+  it("does not count a member that has only just been lost as healthy", () => {
+    expect(statusWith({}, { role: "gone", silentMs: 100 }).title).to.equal("Degraded.");
+  });
+
+  it("keeps the time of the last contact when reports differ by milliseconds", () => {
+    const silentMs = 70_000 + (now % 1000);
+    const [first, second] = [0, 2].map((ms) => statusWith({}, { silentMs: silentMs + ms }).text);
+    expect(second).to.equal(first);
   });
 
   it("counts an unknown member as neither up nor down", () => {
     expect(statusOf(["follower", "unknown", "leader"])).to.include({ tone: "good", title: "Serving." });
-    expect(statusOf(["leader", "unknown", "gone"]).text).to.equal("Member 3 has not joined.");
+    expect(statusOf(["leader", "unknown", "gone"]).text).to.equal("Member 3 is not connected to the leader.");
     expect(statusOf(["follower", "follower", "leader"]).title).to.equal("Healthy.");
   });
 

@@ -23,6 +23,7 @@ describe("The picture of a server", () => {
   it("has no last transaction before the data are loaded, and says that they are being loaded", () => {
     const picture = serverPicture(starting(), "1.0.0");
     expect(picture.concerns).to.deep.equal(["loading data: 5 znodes of the snapshot so far"]);
+    expect(picture.members[0].isStalled).to.equal(true);
     expect(picture).not.to.have.any.keys("zxid", "epoch");
     expect(picture.members[0]).not.to.have.any.keys("zxid", "epoch");
   });
