@@ -19,6 +19,8 @@ export class LeaderConnection implements MasterLink {
   /** Functions that end what is under way before the leader lets this server in. */
   readonly #dials = new Set<() => void>();
   #socket: PacketSocket | null = null;
+  /** The server that was dialed last, and the learner that follows it. */
+  #upstream: { readonly sid: bigint; readonly learner: Learner } | null = null;
   /** The learner, if it has output to write. */
   #dirty: Learner | null = null;
 
@@ -32,6 +34,7 @@ export class LeaderConnection implements MasterLink {
   /** See `LearnerNetwork.dial`. */
   dial(sid: bigint, learner: Learner, port: LearnerPort): void {
     const { peer } = this.#member;
+    this.#upstream = { sid, learner };
     const addresses = peer.addressesOf(sid);
     if (addresses === null) {
       setImmediate(() =>
@@ -125,6 +128,9 @@ export class LeaderConnection implements MasterLink {
   /** Closes the connection, or stops connecting. After that it delivers nothing more. */
   hangUp(): void {
     this.#giveDialsUp(null);
+    if (this.#socket !== null && this.#upstream !== null)
+      this.#host.memberLog.lost(this.#upstream.sid, this.#upstream.learner.silentMs);
+    this.#upstream = null;
     this.#socket?.destroy();
     this.#socket = null;
     this.#dirty = null;
