@@ -2,7 +2,7 @@ import { computed, effect, signal, type ReadonlySignal } from "@preact/signals";
 import { formatHex } from "../../protocol/longs.ts";
 import { hex } from "../core/auth/hashFunctions.ts";
 import type { AccessEvent, FeedLogin, Member } from "../core/stats/feedForm.ts";
-import { joined, withoutPaths, type Figure, type Happening, type Told } from "./happenings.ts";
+import { joined, withoutPaths, type Happening, type Told } from "./happenings.ts";
 import { MemberFeed, type ShownServer } from "./memberFeed.ts";
 import { addressOf, login, zk } from "./pageSession.ts";
 
@@ -27,8 +27,6 @@ export const isLeaderless: ReadonlySignal<boolean> = computed(
 );
 /** Whether the server shows sessions, transactions and configuration. Null until it has said so. */
 export const access: ReadonlySignal<AccessEvent | null> = ownFeed.access;
-/** The figures of the server, oldest first. */
-export const figures: ReadonlySignal<readonly Figure[]> = ownFeed.figures;
 /** The last happenings, oldest first. A transaction that is told again takes its former place. */
 export const happenings: ReadonlySignal<readonly Happening[]> = happeningsNow;
 

@@ -73,8 +73,8 @@ export function ChartsView(): JSX.Element | null {
             {server.value.guest !== undefined &&
               "Reads, latency, connections, watches and fsync are this observer's. "}
             {feeds.value.length > 1 && "Each member counts its own clients' requests. "}
-            Metrics are kept for one hour. Points in the 1-hour range, or older than 10 minutes, show the mean
-            rate and worst latency of 10 seconds.
+            In the 1-hour range, and after 10 minutes, a point is the mean rate or worst latency of 10
+            seconds.
           </p>
         </footer>
       </div>
@@ -87,7 +87,7 @@ function ElectionLinks({ marked }: { readonly marked: readonly Election[] }): JS
   if (marked.length === 0) return null;
   return (
     <p class="charts-elections">
-      ▼ Leader elections:
+      Leader elections:
       {marked.map((each) => (
         <a key={keyOf(each)} href={hrefOf("ensemble", keyOf(each).split("/"))}>
           {clockTime(each.at)}
@@ -198,7 +198,7 @@ const columns: readonly (readonly [head: string, format: (figure: Figure) => str
 function Facts({ member, moment }: { member: Charted; moment: number | null }): JSX.Element {
   const shown = member.figure ?? (moment === null ? member.feed.figures.value.at(-1) : undefined);
   return (
-    <tr class={member.figure === null ? "charts-stale" : ""}>
+    <tr class={member.figure === null ? "stale" : ""}>
       <th scope="row">{member.id}</th>
       {columns.map(([head, format]) => (
         <td key={head} class="number">

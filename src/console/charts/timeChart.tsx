@@ -120,7 +120,7 @@ function optionsOf(
   const grid = { stroke: () => resolvedColour("--line"), width: 1 };
   const scale = textScale();
   // Where the scale ends if all values are smaller. Counts have whole numbers on it.
-  const scaleMin = text === shortMs ? 1 : 4;
+  const scaleMin = text === shortMs ? 1 : 5;
   const axis = {
     stroke: faint,
     font: `${11 * scale}px ${getComputedStyle(document.body).fontFamily}`,
@@ -132,7 +132,7 @@ function optionsOf(
     legend: { show: false },
     cursor: { y: false, drag: { x: false, y: false }, sync: { key: "charts" }, points: { size: 7 } },
     scales: {
-      y: { range: (_, __, max) => [0, Math.max(max * 1.1, scaleMin)] },
+      y: { range: (_, __, max) => [0, yIncrements.find((top) => top >= Math.max(max, scaleMin)) ?? max] },
     },
     axes: [
       {
@@ -175,30 +175,19 @@ function optionsOf(
 const probe = document.createElement("i");
 probe.hidden = true;
 
-const known = new Map<string, string>();
-
 /** Returns a colour of the design for a canvas, in the present theme. */
 function resolvedColour(property: string): string {
-  let colour = known.get(property);
-  if (colour === undefined) {
-    if (!probe.isConnected) document.body.append(probe);
-    probe.style.color = `var(${property})`;
-    colour = getComputedStyle(probe).color;
-    known.set(property, colour);
-  }
-  return colour;
+  if (!probe.isConnected) document.body.append(probe);
+  probe.style.color = `var(${property})`;
+  return getComputedStyle(probe).color;
 }
 
 /** Calls a function after the reader or the system has changed the theme. Returns what ends that. */
-function whenColoursChange(change: () => void): () => void {
-  const changed = (): void => {
-    known.clear();
-    change();
-  };
+function whenColoursChange(changed: () => void): () => void {
   const system = matchMedia("(prefers-color-scheme: dark)");
   system.addEventListener("change", changed);
   const observer = new MutationObserver(changed);
-  observer.observe(document.documentElement, { attributeFilter: ["style", "class", "data-theme"] });
+  observer.observe(document.documentElement, { attributeFilter: ["style"] });
   return () => {
     system.removeEventListener("change", changed);
     observer.disconnect();

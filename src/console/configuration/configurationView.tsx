@@ -34,7 +34,7 @@ export function ConfigurationView(): JSX.Element {
         </header>
         <Table label="Configuration" heads={["Setting", "Value", "Source"]}>
           {shown.map(({ key, value, from }) => (
-            <tr key={key} class={from === "default" ? "default" : ""}>
+            <tr key={key} class={from === "default" ? "stale" : ""}>
               <th scope="row" class="mono">
                 {key}
               </th>

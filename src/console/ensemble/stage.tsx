@@ -188,36 +188,25 @@ interface MemberCardForm {
   readonly size: Size;
 }
 
-const entryWords = { received: "writing", synced: "synced", committed: "committed" } as const;
-
 /** A member on the stage: its number, its role, and what it has of the write, or for whom it votes. */
 function MemberCard({ id, role, mark, zxid, at, size }: MemberCardForm): JSX.Element {
   // A lone server has the id 0.
   const isPaused = staged.value?.members[Math.max(id, 1) - 1]?.state === "paused";
   return (
-    <div class={`ensemble-member ${role} ${size.width < 200 ? "slim" : ""}`} style={placed(at, size)}>
+    <div class={`ensemble-member ${role}`} style={placed(at, size)}>
       <div class="ensemble-name">
         <b>{id}</b>
         {isPaused ? "paused" : formatRole(role)}
       </div>
       {mark.ballot !== undefined && (
-        <div class="ensemble-ballot">
-          votes for <b>{mark.ballot.for}</b> <code>{mark.ballot.zxid}</code>
+        <div class="ensemble-log vote">
+          votes for {mark.ballot.for} <code>{mark.ballot.zxid}</code>
         </div>
       )}
-      {mark.ballot === undefined && role !== "gone" && role !== "looking" && (
-        <div class={`ensemble-log ${mark.entry ?? ""}`}>
-          <i />
-          <i />
-          <i />
-          {mark.entry === undefined ? (
-            <span>log</span>
-          ) : (
-            <>
-              <code>{zxid}</code>
-              <span>{entryWords[mark.entry]}</span>
-            </>
-          )}
+      {mark.entry !== undefined && role !== "gone" && (
+        <div class={`ensemble-log ${mark.entry}`}>
+          <code>{zxid}</code>
+          {mark.entry === "received" ? "writing" : mark.entry}
         </div>
       )}
     </div>
@@ -268,7 +257,7 @@ function TallyDots({ tally, at }: { readonly tally: Tally; readonly at: Point })
   const { yes, voters, what } = tally;
   const isEnough = yes >= quorumOf(voters);
   return (
-    <div class={isEnough ? "ensemble-tally enough" : "ensemble-tally"} style={placed(at, tallySize)}>
+    <div class={isEnough ? "ensemble-tally good" : "ensemble-tally"} style={placed(at, tallySize)}>
       <div>
         {Array.from({ length: voters }, (_, i) => (
           <i key={i} class={i < yes ? "yes" : ""} />

@@ -46,7 +46,7 @@ function angleOf(place: number, places: number): number {
 function widePlan(width: number, ids: readonly number[]): StagePlan {
   const isCrowded = ids.length > 5;
   const card = { width: isCrowded ? 184 : 236, height: 76 };
-  const height = isCrowded ? 500 : ids.length > 3 ? 400 : 350;
+  const height = isCrowded ? 500 : ids.length > 3 ? 400 : 320;
   const middle = { x: width / 2, y: height / 2 - 28 };
   const radius = {
     x: Math.min(width / 2 - card.width / 2 - 16, 400),
@@ -64,8 +64,8 @@ function widePlan(width: number, ids: readonly number[]): StagePlan {
 }
 
 function narrowPlan(width: number, ids: readonly number[]): StagePlan {
-  const card = { width: Math.min(140, (width - 80) / 2), height: 96 };
-  const rowHeight = card.height + 56;
+  const card = { width: Math.min(128, (width - 80) / 2), height: 84 };
+  const rowHeight = card.height + 72;
   const hasTop = ids.length % 2 === 1;
   const rows = Math.ceil(ids.length / 2);
   const members = new Map<number, Point>();

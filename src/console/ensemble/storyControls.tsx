@@ -35,12 +35,12 @@ export function StoryControls({ player, titles }: StoryControlsForm): JSX.Elemen
       {stepButton("Previous step", "m12 5-5 5 5 5", index - 1)}
       <button
         type="button"
-        class="ensemble-play"
+        class="icon"
+        aria-label={isPlaying ? "Pause" : "Play"}
         onClick={() => told !== null && player.toggle()}
         aria-disabled={told === null}
       >
         <Icon path={isPlaying ? "M7.5 5v10M12.5 5v10" : "m7 4.5 8 5.5-8 5.5z"} />
-        {isPlaying ? "Pause" : "Play"}
       </button>
       {stepButton("Next step", "m8 5 5 5-5 5", index + 1)}
       <button
@@ -72,8 +72,8 @@ export function Steps({ player }: { readonly player: StoryPlayer }): JSX.Element
             aria-current={i === index ? "step" : undefined}
             onClick={() => player.stepTo(i)}
           >
-            <b>{chapter}</b>
-            <span>{afterMs === null ? "\u00a0" : `at ${shortMs(afterMs)}`}</span>
+            <span>{chapter}</span>
+            <span class="faint">{afterMs === null ? "\u00a0" : `at ${shortMs(afterMs)}`}</span>
           </button>
         </li>
       ))}

@@ -143,7 +143,7 @@ function Moment({ moment }: { readonly moment: MemberMoment }): JSX.Element {
         {moment.member !== undefined && moment.event !== "closed" && (
           <span class="faint">{` (member ${moment.member})`}</span>
         )}
-        {moment.why !== undefined && <p>{moment.why}</p>}
+        {moment.why !== undefined && <p class="faint">{moment.why}</p>}
       </div>
     </li>
   );

@@ -34,7 +34,7 @@ export function SessionTable({ rows, order, chosen }: SessionTableForm): JSX.Ele
         <thead>
           <tr aria-rowindex={1}>
             {sessionColumns.map((column) => (
-              <HeadCell key={column.name} column={column} order={order} />
+              <HeadCell key={column.title} column={column} order={order} />
             ))}
           </tr>
         </thead>
@@ -98,35 +98,23 @@ interface SessionLineForm {
 function SessionLine({ row, index, isChosen }: SessionLineForm): JSX.Element {
   return (
     <tr aria-rowindex={index} class={isChosen ? "chosen" : ""} onClick={() => go("sessions", [row.id])}>
-      {sessionColumns.map((column) => (
-        <td key={column.name} class={column.number === undefined ? "" : "number"}>
-          {column.name === "id" ? <SessionLink row={row} isChosen={isChosen} /> : cellText(column, row)}
+      <td>
+        <a class="mono" href={hrefOf("sessions", [row.id])} aria-current={isChosen ? "true" : undefined}>
+          {row.id}
+        </a>{" "}
+        {row.isOwn && <span class="badge">this page</span>}
+      </td>
+      {sessionColumns.slice(1).map((column) => (
+        <td key={column.title} class={column.number === undefined ? "" : "number"}>
+          {cellText(column, row)}
         </td>
       ))}
     </tr>
   );
 }
 
-function SessionLink({
-  row,
-  isChosen,
-}: {
-  readonly row: SessionRow;
-  readonly isChosen: boolean;
-}): JSX.Element {
-  return (
-    <>
-      <a class="mono" href={hrefOf("sessions", [row.id])} aria-current={isChosen ? "true" : undefined}>
-        {row.id}
-      </a>
-      {row.isOwn && <span class="badge">this page</span>}
-    </>
-  );
-}
-
 /** A column of the sessions, which a reader can sort by. */
 export interface SessionColumn {
-  readonly name: string;
   readonly title: string;
   /** Undefined where only another member knows it. */
   readonly value: (row: SessionRow) => string | number | undefined;
@@ -136,14 +124,14 @@ export interface SessionColumn {
 
 /** All columns, from the left. */
 export const sessionColumns: readonly SessionColumn[] = [
-  { name: "id", title: "Session", value: ({ id }) => id },
-  { name: "state", title: "State", value: stateText },
-  { name: "address", title: "Client", value: ({ address }) => address },
-  { name: "ephemerals", title: "Ephemerals", value: (row) => row.ephemerals, number: numberText },
-  { name: "watches", title: "Watches", value: (row) => row.watches, number: numberText },
-  { name: "received", title: "Requests", value: (row) => row.received, number: numberText },
-  { name: "latency", title: "Latency", value: (row) => row.averageLatencyMs, number: shortMs },
-  { name: "timeout", title: "Timeout", value: (row) => row.timeoutMs || undefined, number: shortMs },
+  { title: "Session", value: ({ id }) => id },
+  { title: "State", value: stateText },
+  { title: "Client", value: ({ address }) => address },
+  { title: "Ephemerals", value: (row) => row.ephemerals, number: numberText },
+  { title: "Watches", value: (row) => row.watches, number: numberText },
+  { title: "Requests", value: (row) => row.received, number: numberText },
+  { title: "Latency", value: (row) => row.averageLatencyMs, number: shortMs },
+  { title: "Timeout", value: (row) => row.timeoutMs || undefined, number: shortMs },
 ];
 
 /** Returns what a column says of a session. */

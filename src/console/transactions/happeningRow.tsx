@@ -1,6 +1,6 @@
 import type { JSX } from "preact";
 import { clockTime, numberText, shortMs } from "../timeWords.ts";
-import type { TxnEvent, TxnType, VoteEvent } from "../../core/stats/feedForm.ts";
+import type { RoleEvent, TxnEvent, TxnType, VoteEvent } from "../../core/stats/feedForm.ts";
 import type { Happening } from "../happenings.ts";
 import { nameText } from "../nameText.ts";
 import { hrefOf } from "../pageRoute.ts";
@@ -11,51 +11,23 @@ export function HappeningRow({ event }: { readonly event: Happening }): JSX.Elem
     case "txn":
       return <TxnRow txn={event} />;
     case "vote":
-      return (
-        <ElectionRow
-          at={event.at}
-          kind="vote"
-          zxid={event.zxid}
-          text={`${voteText(event)}, epoch ${event.epoch}`}
-        />
-      );
     case "role":
-      return (
-        <ElectionRow
-          at={event.at}
-          kind="role"
-          text={`member ${event.id} is ${event.role}, epoch ${event.epoch}`}
-          href={hrefOf("ensemble", ["election", String(event.id), String(event.at)])}
-        />
-      );
+      return <ElectionRow event={event} />;
     case "counted":
-      return <NoteRow at={event.at} text={`${numberText(event.txns)} transactions not sampled`} hasLog />;
+      return noteRow(event.at, `${numberText(event.txns)} transactions not sampled`, true);
     case "gap":
-      return (
-        <NoteRow
-          at={event.at}
-          text={`Disconnected since ${clockTime(event.since)}; writes from that period may be missing`}
-          hasLog
-        />
+      return noteRow(
+        event.at,
+        `Disconnected since ${clockTime(event.since)}; writes from that period may be missing`,
+        true,
       );
     case "missed":
-      return (
-        <NoteRow
-          at={event.at}
-          text={`${numberText(event.events)} events dropped because this page fell behind`}
-        />
-      );
+      return noteRow(event.at, `${numberText(event.events)} events dropped because this page fell behind`);
   }
 }
 
-interface NoteRowForm {
-  readonly at: number;
-  readonly text: string;
-  /** Whether it stands for transactions that the log on disk may have. */
-  readonly hasLog?: boolean;
-}
-
-function NoteRow({ at, text, hasLog = false }: NoteRowForm): JSX.Element {
+/** `hasLog` links the note to the transaction log, which may have the transactions that it stands for. */
+function noteRow(at: number, text: string, hasLog = false): JSX.Element {
   return (
     <div class="transactions-row transactions-note">
       <time>{clockTime(at)}</time>
@@ -66,22 +38,18 @@ function NoteRow({ at, text, hasLog = false }: NoteRowForm): JSX.Element {
   );
 }
 
-interface ElectionRowForm {
-  readonly at: number;
-  readonly kind: "vote" | "role";
-  readonly zxid?: string;
-  /** Where its election is told. */
-  readonly href?: string;
-  readonly text: string;
-}
-
-function ElectionRow({ at, kind, zxid, href, text }: ElectionRowForm): JSX.Element {
+function ElectionRow({ event }: { readonly event: VoteEvent | RoleEvent }): JSX.Element {
+  const text = event.kind === "vote" ? voteText(event) : `member ${event.id} is ${event.role}`;
   return (
     <div class="transactions-row">
-      <time>{clockTime(at)}</time>
-      <span class="transactions-kind vote">{kind}</span>
-      {href === undefined ? <code>{zxid}</code> : <a href={href}>election</a>}
-      <span class="transactions-what">{text}</span>
+      <time>{clockTime(event.at)}</time>
+      <span class="transactions-kind vote">{event.kind}</span>
+      {event.kind === "vote" ? (
+        <code>{event.zxid}</code>
+      ) : (
+        <a href={hrefOf("ensemble", ["election", String(event.id), String(event.at)])}>election</a>
+      )}
+      <span class="transactions-what">{`${text}, epoch ${event.epoch}`}</span>
     </div>
   );
 }
@@ -96,7 +64,7 @@ function voteText({ from, for: candidate, state }: VoteEvent): string {
 function whatOf({ type, path, parts, below, session }: TxnEvent): string {
   if (below !== undefined) return `under ${nameText(below)}`;
   if (type === "unknown") return "no commit seen by this server";
-  const names = path === undefined ? parts?.map((part) => nameOf(part)) : [nameText(path)];
+  const names = path === undefined ? parts?.map(nameOf) : [nameText(path)];
   return names?.join(", ") ?? `session ${session}`;
 }
 
@@ -130,7 +98,9 @@ function TxnRow({ txn }: { readonly txn: TxnEvent }): JSX.Element {
         {steps.length === 0 && (
           <span class="faint">{txn.isLogged ? "from the transaction log" : "no timing on an observer"}</span>
         )}
-        <span class="transactions-time">{commit === undefined ? "–" : shortMs(commit.afterMs)}</span>
+        <span class="transactions-time number faint">
+          {commit === undefined ? "–" : shortMs(commit.afterMs)}
+        </span>
       </span>
     </div>
   );

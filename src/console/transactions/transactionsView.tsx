@@ -68,9 +68,7 @@ export function TransactionsView(): JSX.Element {
           tabIndex={0}
         >
           <div>
-            {rows.length === 0 && answer !== null && (
-              <p class="transactions-empty">{emptyText(all.length, place)}</p>
-            )}
+            {rows.length === 0 && answer !== null && <p class="gate">{emptyText(all.length, place)}</p>}
             {rows.map((event) => (
               <HappeningRow key={keyOf(event)} event={event} />
             ))}
