@@ -108,7 +108,7 @@ const lostAtById = new Map<number, number>();
 
 /** Each report yields a slightly different time, which a screen reader would announce again. */
 function stabilize(id: number, lostAt: number): number {
-  if (Math.abs(lostAt - (lostAtById.get(id) ?? 0)) > 500) lostAtById.set(id, lostAt);
+  if (Math.abs(lostAt - (lostAtById.get(id) ?? 0)) > reportMsMax) lostAtById.set(id, lostAt);
   return lostAtById.get(id) ?? lostAt;
 }
 
