@@ -33,7 +33,160 @@ async function save(page: Page, text: string): Promise<void> {
   await click(page, "Save");
 }
 
+async function previewImport(stage: Stage, line: object): Promise<void> {
+  const buffer = Buffer.from(JSON.stringify(line));
+  await visit(stage, "tree/");
+  await click(stage.page, "Import…");
+  await stage.page.getByLabel("Export file").setInputFiles({ name: "in", mimeType: "text/plain", buffer });
+  await click(stage.page, "Preview");
+  await says(stage.page, "Will");
+}
+
 export const outcomeScenarios: readonly Scenario[] = [
+  {
+    title:
+      "guards: a move keeps its source if the copy is deleted before a resume or just before the deletion",
+    async run(stage) {
+      const { page, zk } = stage;
+      await fill(zk, "/kept", 2, "x".repeat(400_000));
+      for (const fate of ["lost", "held"] as const) {
+        await previewCopy(stage, "Move", "/kept", `/kept-${fate}`);
+        // The root and its first child, then the second child with the deletions.
+        await atRequest(page, OpCode.multi, 1, fate);
+        await click(page, "Move 3 znodes");
+        const deleteCopy = () => zk.delete(`/kept-${fate}/n00000`);
+        if (fate === "held") await meanwhile(page, deleteCopy);
+        else {
+          await says(page, "Outcome unknown");
+          await zk.delete("/kept-lost", { recursive: true });
+          await zk.create("/kept-lost");
+          await click(page, "Go on");
+        }
+        await page.getByRole("button", { name: "Refresh preview" }).waitFor();
+        equal(await zk.countBelow("/kept"), 2);
+      }
+    },
+  },
+  {
+    title: "guards: an import and an ACL change reject a recreated znode",
+    async run(stage) {
+      const { page, zk } = stage;
+      const expectRejection = async (action: string): Promise<void> => {
+        await zk.multi([{ delete: "/reborn" }, { create: "/reborn", data: "theirs" }]);
+        await click(page, action);
+        await says(page, "/reborn was modified after the preview");
+      };
+      await zk.create("/reborn");
+      await previewImport(stage, { path: "/reborn", data: "mine" });
+      await expectRejection("Import");
+      await visit(stage, "tree/reborn");
+      await click(page, "Access…");
+      await page.getByLabel("Entries").fill("world:anyone:ra");
+      await click(page, "Preview");
+      await says(page, "Will change");
+      await expectRejection("Change 1 ACL");
+      deepStrictEqual(
+        [await textAt(zk, "/reborn"), (await zk.getAcl("/reborn")).acl],
+        ["theirs", world("cdrwa")],
+      );
+    },
+  },
+  {
+    title: "guards: a copy rejects a source that was locked down, and a recreated target parent",
+    async run(stage) {
+      const { page, zk } = stage;
+      await fill(zk, "/secret", 1);
+      await zk.create("/public");
+      for (const change of [
+        () => zk.multi([{ delete: "/public" }, { create: "/public" }]),
+        () => zk.setAcl("/secret/n00000", world("c")),
+      ]) {
+        await previewCopy(stage, "Copy", "/secret", "/public/copy");
+        await change();
+        await click(page, "Copy 2 znodes");
+        await says(page, "was modified after the preview");
+        deepStrictEqual(await zk.children("/public"), []);
+      }
+    },
+  },
+  {
+    title:
+      "guards: an interrupted move names its temporary ACL entry, and keeps its source until that is removed",
+    async run(stage) {
+      const { page, zk } = stage;
+      await fill(zk, "/temp", 1);
+      await zk.setAcl("/temp", world("dr"));
+      await previewCopy(stage, "Move", "/temp", "/temp2");
+      await atRequest(page, OpCode.multi, 0, "answer lost");
+      await click(page, "Move 2 znodes");
+      await expectList(page, "remove a temporary admin ACL entry for ip:127.0.0.1", ["/temp2"]);
+      equal(await zk.countBelow("/temp"), 1);
+      await click(page, "Go on");
+      await says(page, "Moved /temp to /temp2");
+      deepStrictEqual((await zk.getAcl("/temp2")).acl, world("dr"));
+    },
+  },
+  {
+    title: "guards: a lost deletion is not reported as applied because the znode was recreated",
+    async run(stage) {
+      const { page, zk } = stage;
+      await zk.create("/again");
+      await visit(stage, "tree/again");
+      await click(page, "Delete…");
+      await atRequest(page, OpCode.delete, 0, "lost");
+      await click(page, "Delete");
+      await says(page, "Outcome unknown");
+      await zk.multi([{ delete: "/again" }, { create: "/again" }]);
+      await click(page, "Go on");
+      await says(page, "Cannot tell whether");
+    },
+  },
+  {
+    title: "guards: an import that excludes the user shows Stopping while in flight, and then succeeds",
+    async run(stage) {
+      const { page } = stage;
+      await previewImport(stage, { path: "/theirs", acl: ["ip:10.0.0.1:cdrwa"] });
+      await atRequest(page, OpCode.create, 0, "held");
+      await click(page, "Import");
+      await meanwhile(page, () => click(page, "Stop").then(() => says(page, "Stopping…")));
+      await click(page, "Go on");
+      await says(page, "Imported the file.");
+    },
+  },
+  {
+    title: "guards: a draft and its unknown outcome survive navigation and the deletion of the znode",
+    async run(stage) {
+      const { page, zk } = stage;
+      await fill(zk, "/draft", 1);
+      await visit(stage, "tree/draft/n00000");
+      await atRequest(page, OpCode.setData, 0, "held");
+      await save(page, "mine");
+      await meanwhile(page, async () => {
+        await page.getByRole("link", { name: "Sessions" }).click();
+        await dataOf(page).waitFor({ state: "detached" });
+        await page.goBack();
+        await zk.delete("/draft/n00000");
+      });
+      await page.getByText("/draft/n00000 does not exist.").waitFor();
+      await page.getByText("Outcome unknown").waitFor();
+      await untilData(page, "mine");
+    },
+  },
+  {
+    title: "guards: New child does not recreate a deleted parent",
+    async run(stage) {
+      const { page, zk } = stage;
+      await zk.create("/orphan");
+      await visit(stage, "tree/orphan");
+      await click(page, "New child");
+      await page.getByLabel("Name", { exact: true }).fill("a/b");
+      await atRequest(page, OpCode.create2, 0, "held");
+      await click(page, "Create");
+      await meanwhile(page, () => zk.delete("/orphan"));
+      await page.getByText("/orphan does not exist.").waitFor();
+      equal(await zk.exists("/orphan"), null);
+    },
+  },
   {
     title: "outcomes: a write that is canceled during an outage is never sent",
     async run(stage) {
@@ -145,16 +298,17 @@ export const outcomeScenarios: readonly Scenario[] = [
       await visit(stage, "tree/stale");
       await click(page, "Access…");
       await page.getByLabel("Entries").fill("ip:127.0.0.1:cdrwa");
-      await page.getByLabel("Recursive").check();
+      await page.getByLabel("Apply recursively").check();
       await click(page, "Preview");
       await says(page, "Will change the ACL of 2 znodes");
       await zk.create("/stale/late");
       await click(page, "Change 2 ACLs");
       await expectList(page, "The new ACL is missing", ["/stale/late"]);
       await previewCopy(stage, "Copy", "/stale", "/stale2");
-      await zk.multi([{ set: "/stale/late", data: "new" }, { create: "/stale/later" }]);
+      await zk.create("/stale/later");
       await click(page, "Copy 3 znodes");
-      await expectList(page, "lacks changes made after the preview", ["/stale/late", "/stale/later"]);
+      await expectList(page, "lacks changes made after the preview", ["/stale/later"]);
+      await zk.set("/stale/late", "new");
       await visit(stage, "tree/stale");
       await click(page, "Export…");
       // The root is read by then, and its children are not.

@@ -166,7 +166,7 @@ export const znodeScenarios: readonly Scenario[] = [
       await visit(stage, "tree/garden");
       await page.getByRole("button", { name: "New child" }).click();
       await page.getByLabel("Name", { exact: true }).fill("bed/rose");
-      await page.getByLabel("Content").fill("red");
+      await page.getByRole("dialog").getByLabel("Data").fill("red");
       await page.getByRole("button", { name: "Create" }).click();
       await untilData(page, "red");
       equal(new TextDecoder().decode((await zk.get("/garden/bed/rose")).data), "red");

@@ -70,8 +70,8 @@ export class Submission {
 }
 
 /** Returns a submission that is canceled when its form leaves the page. */
-export function useSubmission(): Submission {
-  const submission = useMemo(() => new Submission(), []);
+export function useSubmission(existing?: Submission): Submission {
+  const submission = useMemo(() => existing ?? new Submission(), []);
   useLayoutEffect(() => () => void submission.cancel(), []);
   return submission;
 }

@@ -10,6 +10,7 @@ import { login } from "../pageSession.ts";
 import { counted } from "../timeWords.ts";
 import { Tick, type Chore } from "./choreDialog.tsx";
 import { listPaths, resultLines, truncate, type Line } from "./choreWords.ts";
+import { Guard } from "./guard.ts";
 import { hasAuthEntry, lostAccess } from "./lostAccess.ts";
 import { isFixed } from "./marks.ts";
 import { readZnodes } from "./readZnodes.ts";
@@ -34,7 +35,7 @@ export function aclChore(path: string, shown: readonly AclEntry[]): Chore {
           <code>digest:bob:HASH:cdrwa</code>, or <code>auth::cdrwa</code> for your login. Permissions: create,
           delete, read, write, admin.
         </p>
-        <Tick name="below" words="Recursive (also for all below it)" />
+        <Tick name="below" words="Apply recursively (also for all below it)" />
       </>
     ),
     async plan(form, work) {
@@ -51,7 +52,7 @@ export function aclChore(path: string, shown: readonly AclEntry[]): Chore {
         return { kind: "acl", path: each, acl, version: aversion };
       });
       // Change children first, so that the remaining znodes stay reachable.
-      const plan = await planChanges(work, changes.reverse());
+      const plan = await planChanges(work, changes.reverse(), new Guard(different));
       return {
         lines: [...plan.lines, ...lines, ...(await describeLosses(work, different.values(), acl))],
         steps: plan.steps,

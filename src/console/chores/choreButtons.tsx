@@ -12,7 +12,7 @@ import { isFixed, mark, markedRoots, marks } from "./marks.ts";
 import { searchChore } from "./searchChore.tsx";
 import { exportChore, importChore } from "./transferChores.tsx";
 
-function button(label: string, chore: () => Chore, style = "quiet"): JSX.Element {
+function button(label: string, chore: () => Chore, style = ""): JSX.Element {
   return (
     <button type="button" class={style} onClick={() => openChore(chore())}>
       {label}…
@@ -21,7 +21,7 @@ function button(label: string, chore: () => Chore, style = "quiet"): JSX.Element
 }
 
 export function AclButton({ path, acl }: { path: string; acl: readonly AclEntry[] }): JSX.Element | null {
-  return place.value.isReadOnly || isOwn(path) ? null : button("Access", () => aclChore(path, acl), "");
+  return place.value.isReadOnly || isOwn(path) ? null : button("Access", () => aclChore(path, acl));
 }
 
 /** The toolbar of the current znode or, without a path, of the selected znodes. */
@@ -51,7 +51,7 @@ export function ChoreBar({ path }: { readonly path?: string }): JSX.Element | nu
       {button(`Export${end}`, () => exportChore(paths()))}
       {canWrite && !isSelection && button("Import", importChore)}
       {canSelect && (
-        <button type="button" class="quiet" title="In the tree: Shift+Space or Shift+click" onClick={toggle}>
+        <button type="button" title="In the tree: Shift+Space or Shift+click" onClick={toggle}>
           {isSelection ? "Clear selection" : isMarked ? "Deselect" : "Select"}
         </button>
       )}

@@ -150,7 +150,9 @@ function ChoreForm({ chore, shown, work, submit, reset, leave }: FormProps): JSX
       <fieldset disabled={work !== null || action === resume}>{fields}</fieldset>
       {work !== null && (
         <label>
-          {work.said || "Working…"}
+          {work.isStopped
+            ? "Stopping… A write that was already sent awaits its response."
+            : work.said || "Working…"}
           <progress key={work.share === undefined} value={work.share} />
         </label>
       )}

@@ -59,6 +59,7 @@ export function changeLines(changes: readonly Named[], prefix: string, tone?: Li
 
 const causeByCode: Readonly<Partial<Record<number, string>>> = {
   [ErrorCode.BADVERSION]: "was modified after the preview",
+  [ErrorCode.NONODE]: "does not exist",
   [ErrorCode.NODEEXISTS]: "was created after the preview",
   [ErrorCode.NOTEMPTY]: "has children that you cannot list, or that are newer than the preview",
   [ErrorCode.NOAUTH]: "is protected by an ACL. Log in as a user with permission",
@@ -72,7 +73,7 @@ export function errorLine(error: unknown): Line {
     const { code, path } = error;
     if (code in causeByCode) text = `${nameText(path)} ${causeByCode[code]}`;
     if (code === ErrorCode.NOTREADONLY) text = "The server is read-only";
-    if (code === ErrorCode.CONNECTIONLOSS) text = `Connection lost (${text})`;
+    if (code === ErrorCode.CONNECTIONLOSS) text = "Connection lost before the server responded";
   }
   return { text: `${text}.`, tone: "bad" };
 }

@@ -10,14 +10,15 @@ import {
 } from "../../core/changes/copyChanges.ts";
 import { quotaRoot, withQuotas } from "../../core/changes/ownPaths.ts";
 import type { Change } from "../../core/changes/treeChanges.ts";
-import { createdOf, emptyZnode, pathsAbove } from "../../core/changes/znodeWalk.ts";
+import { createdOf, emptyZnode, pathsAbove, walk } from "../../core/changes/znodeWalk.ts";
 import { validatePath } from "../../core/paths/paths.ts";
 import { childPath, nameOf, nameText, parentOf } from "../nameText.ts";
 import { chooseZnode } from "../pageRoute.ts";
 import { counted } from "../timeWords.ts";
 import type { Chore, Plan } from "./choreDialog.tsx";
 import { kindsNote, listPaths, resultLines, whichWords } from "./choreWords.ts";
-import { asRead, forget } from "./deleteChore.tsx";
+import { forget } from "./deleteChore.tsx";
+import { Guard } from "./guard.ts";
 import { isFixed } from "./marks.ts";
 import { findChanged, readZnodes, ZnodeMap } from "./readZnodes.ts";
 import type { Work } from "./work.ts";
@@ -48,7 +49,7 @@ export function copyChore(verb: "Copy" | "Move", paths: readonly string[], isInt
       const inside = [...pathsAbove(parent), parent].find((above) => paths.includes(above));
       if (inside !== undefined)
         throw new Error(`${nameText(inside)} cannot be placed inside itself. Choose another path`);
-      return planOf(work, verb, to, await readCopies(work, parent, targets));
+      return planOf(work, verb, to, ...(await readCopies(work, parent, targets)));
     },
   };
 }
@@ -56,7 +57,11 @@ export function copyChore(verb: "Copy" | "Move", paths: readonly string[], isInt
 type Copies = readonly (CopySource & { readonly tree: ZnodeMap })[];
 
 /** @param targets The source of each new path. */
-async function readCopies(work: Work, parent: string, targets: ReadonlyMap<string, string>): Promise<Copies> {
+async function readCopies(
+  work: Work,
+  parent: string,
+  targets: ReadonlyMap<string, string>,
+): Promise<[Copies, Guard]> {
   const above = await work.stat(parent);
   if (above === null) throw new Error(`${nameText(parent)} does not exist. Create it first`);
   const [first, ...others] = targets.keys();
@@ -70,12 +75,19 @@ async function readCopies(work: Work, parent: string, targets: ReadonlyMap<strin
   for (const path of pathsAbove(quotaRoot)) present.put(path, emptyZnode);
   const limitedBy = limitAbove(present, first);
   let next = createdOf(above);
-  return Array.from(targets, ([to, from]) => {
+  const guard = new Guard([...present.all, ...tree.all, [parent, above]]);
+  const copies = Array.from(targets, ([to, from]) => {
     if (!tree.has(from)) throw new NoNodeError(from);
+    for (const root of ["", quotaRoot])
+      for (const [path] of walk(tree, root + from)) {
+        const copy = root + to + path.slice((root + from).length);
+        guard.pairs.set(path, copy).set(copy, path);
+      }
     const skipped = skippedFor(to, next);
     if (tree.lasts(from)) next += skipped + 1;
     return { from, to, tree, present, limitedBy, skipped: tree.lasts(from) ? skipped : 0 };
   });
+  return [copies, guard];
 }
 
 function* changesOf(copies: Copies, isMove: boolean): Generator<Change> {
@@ -91,12 +103,18 @@ function* changesOf(copies: Copies, isMove: boolean): Generator<Change> {
   if (isMove) for (const copy of copies) yield* moveDeletions(copy);
 }
 
-async function planOf(work: Work, verb: "Copy" | "Move", to: string, copies: Copies): Promise<Plan> {
+async function planOf(
+  work: Work,
+  verb: "Copy" | "Move",
+  to: string,
+  copies: Copies,
+  guard: Guard,
+): Promise<Plan> {
   const [{ tree, limitedBy }] = copies;
   const isMove = verb === "Move";
   const paths = copies.map(({ from }) => from);
   const changes = await work.gather(changesOf(copies, isMove));
-  const { lines, steps } = await planChanges(work, changes, asRead(tree, {}));
+  const { lines, steps } = await planChanges(work, changes, guard);
   if (limitedBy !== undefined && paths.some((from) => hasQuota(tree, from)))
     lines.push({ text: `Skips the quota, because ${nameText(limitedBy)} already has one.`, tone: "warning" });
   lines.push({

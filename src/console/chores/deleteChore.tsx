@@ -1,33 +1,14 @@
-import { BadVersionError, NoNodeError } from "../../client/browser/browserClient.ts";
 import type { Change } from "../../core/changes/treeChanges.ts";
-import { createdOf, pathsAbove } from "../../core/changes/znodeWalk.ts";
+import { pathsAbove } from "../../core/changes/znodeWalk.ts";
 import { parentOf } from "../nameText.ts";
 import { chooseZnode, chosenPath } from "../pageRoute.ts";
 import { counted } from "../timeWords.ts";
 import { Tick, type Chore } from "./choreDialog.tsx";
 import { listPaths, whichWords } from "./choreWords.ts";
-import { isFixed, mark, marks } from "./marks.ts";
-import { readZnodes, type ZnodeMap } from "./readZnodes.ts";
-import { planChanges, type Guard } from "./writeSteps.ts";
-
-/**
- * Lets a znode go only as it was read. A deletion compares the version alone, which says nothing of the ACL, of
- * children that came and went, or of another znode at the same path.
- */
-export function asRead(read: ZnodeMap, { mayBeGone = false, mayDiffer = false }): Guard {
-  return async (work, path) => {
-    const znode = read.at(path);
-    // Quota usage changes with each deletion.
-    if (znode === undefined || isFixed(path)) return true;
-    const stat = await work.stat(path);
-    if (stat === null && mayBeGone) return false;
-    if (stat === null) throw new NoNodeError(path);
-    const { mzxid, aversion, created } = znode;
-    if (mayDiffer || (stat.mzxid === mzxid && stat.aversion === aversion && createdOf(stat) === created))
-      return true;
-    throw new BadVersionError(path);
-  };
-}
+import { Guard } from "./guard.ts";
+import { mark, marks } from "./marks.ts";
+import { findChanged, readZnodes, ZnodeMap } from "./readZnodes.ts";
+import { planChanges } from "./writeSteps.ts";
 
 /** Takes the marks from znodes that are gone, and from all below them. Returns the one that was shown. */
 export function forget(paths: readonly string[]): string | undefined {
@@ -58,7 +39,11 @@ export function deleteChore(paths: readonly string[]): Chore {
         forget(paths);
         return { lines: [{ text: "Nothing to delete." }] };
       }
-      const { lines, steps } = await planChanges(work, changes, asRead(read, { mayBeGone: true, mayDiffer }));
+      const { lines, steps } = await planChanges(
+        work,
+        changes,
+        new Guard(read.all, { missing: true, newData: mayDiffer }),
+      );
       const ephemerals = [...read.all.keys()].filter((path) => !read.lasts(path));
       return {
         lines: [
@@ -69,7 +54,9 @@ export function deleteChore(paths: readonly string[]): Chore {
         ],
         steps,
         action: changes.length === 1 ? "Delete" : `Delete ${counted(changes.length, "znode")}`,
-        async finish() {
+        async finish(now) {
+          const left = await findChanged(now, paths, new ZnodeMap());
+          if (left.length > 0) return listPaths("Found # after the deletion", left, "warning");
           const shown = forget(paths);
           if (shown !== undefined) chooseZnode(parentOf(shown), { replace: true });
           return null;

@@ -57,17 +57,21 @@ export function withTemporaryAcls(changes: readonly Change[], identities: Identi
   if (identities.length === 0 || isSuper(identities)) return changes;
   const id = identities.some(({ scheme }) => scheme !== "ip") ? { scheme: "auth", id: "" } : identities[0];
   const needs = new Map<string, number>();
+  const isMove = changes.some(({ kind }) => kind === "delete");
   for (const { kind, path } of changes)
     if (kind === "raise") needs.set(path, Perms.CREATE | Perms.DELETE);
     else if (kind === "create" && !needs.has(parentOf(path))) needs.set(parentOf(path), Perms.CREATE);
-  const restores: Change[] = [];
+  const restores: (Change & { temporary: string })[] = [];
   const creates = changes.map((change) => {
     const { path } = change;
     const need = needs.get(path);
     if (change.kind !== "create" || need === undefined) return change;
     const { acl } = change.znode;
-    if (acl.length === 0 || (need & ~permsOf(findOwnEntries(acl, identities))) === 0) return change;
-    restores.push({ kind: "acl", path, acl, version: 0 });
+    const denied = acl.length === 0 ? 0 : ~permsOf(findOwnEntries(acl, identities));
+    if (isMove && need === Perms.CREATE && denied & Perms.DELETE)
+      throw new Error(`The ACL of the source of ${nameText(path)} does not let you delete its children`);
+    if ((need & denied) === 0) return change;
+    restores.push({ kind: "acl", path, acl, version: 0, temporary: id.id ? whoWords(id) : "your login" });
     return { ...change, znode: { ...change.znode, acl: [...acl, { id, perms: need | Perms.ADMIN }] } };
   });
   return creates.concat(restores);

@@ -19,8 +19,7 @@ export function tooMuch(): Error {
   );
 }
 
-/** A znode as the page has read it. `mzxid` tells it from another one with the same path and version. */
-export type ReadZnode = Znode & { readonly mzxid?: bigint };
+type ReadZnode = Znode & { readonly czxid?: bigint; readonly mzxid?: bigint };
 
 /** Znodes that the page has read from a server or a file, parents first. */
 export class ZnodeMap implements Znodes {
@@ -120,9 +119,9 @@ export async function readZnodes(
     const { aversion } = access?.stat ?? stat;
     // Clients may have created children since the first answer. The next number is above theirs.
     const created = createdOf(listed?.stat ?? stat);
-    const { version, mzxid, ephemeralOwner } = stat;
+    const { version, czxid, mzxid, ephemeralOwner } = stat;
     const kind = ephemeralOwner === 0n ? "void" : "normal";
-    found.put(path, { ...emptyZnode, version, mzxid, kind, data, acl, aversion, created });
+    found.put(path, { ...emptyZnode, version, czxid, mzxid, kind, data, acl, aversion, created });
     return [wanted ?? listed?.children?.sort() ?? [], data?.length ?? 0];
   };
   await visit(work, roots, at, closed);
@@ -131,7 +130,7 @@ export async function readZnodes(
 
 /** Returns the persistent znodes that were created, modified or deleted since `read` was read. */
 export async function findChanged(work: Work, roots: readonly string[], read: ZnodeMap): Promise<string[]> {
-  const now = await readZnodes(work, roots, { depth: "stat" });
+  const now = await readZnodes(work, roots, { depth: "stat", closed: [] });
   return [...new Set([...now.all.keys(), ...read.all.keys()])].filter((path) => {
     const [before, after] = [read.at(path), now.at(path)];
     const isSame = before?.mzxid === after?.mzxid && before?.aversion === after?.aversion;

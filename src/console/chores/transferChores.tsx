@@ -3,12 +3,13 @@ import { exportLines } from "../../core/changes/exportLines.ts";
 import { LineError, type ByteCodec } from "../../core/changes/lineForm.ts";
 import { LineTree } from "../../core/changes/lineTree.ts";
 import { quotaRoot, withQuotas } from "../../core/changes/ownPaths.ts";
-import { changesTo, type Change, type Wanted } from "../../core/changes/treeChanges.ts";
-import { emptyZnode } from "../../core/changes/znodeWalk.ts";
+import { changesTo, type Wanted } from "../../core/changes/treeChanges.ts";
+import { emptyZnode, pathsAbove } from "../../core/changes/znodeWalk.ts";
 import { nameOf, nameText } from "../nameText.ts";
 import { counted } from "../timeWords.ts";
 import { Tick, type Chore } from "./choreDialog.tsx";
 import { changeLines, kindsNote, listPaths, resultLines, whichWords, type Line } from "./choreWords.ts";
+import { Guard } from "./guard.ts";
 import { bytesIn, isGzip, packed, unpacked } from "./gzip.ts";
 import { hasAuthEntry } from "./lostAccess.ts";
 import { bytesMax, findChanged, readZnodes, tooMuch, ZnodeMap, znodesMax } from "./readZnodes.ts";
@@ -102,21 +103,24 @@ export function importChore(): Chore {
     async plan(form, work) {
       const wanted = await wantedBy(work, form.get("file"));
       const names = (path: string): string[] => wanted.tree.namesAt(path);
-      const compare = async (now: Work): Promise<Change[]> =>
-        now.gather(changesTo(wanted, await readZnodes(now, ["/"], { depth: "data", names })));
-      const { lines, steps } = await planChanges(work, await compare(work));
+      const present = await readZnodes(work, ["/"], { depth: "data", names });
+      const changes = await work.gather(changesTo(wanted, present));
+      const { lines, steps } = await planChanges(work, changes, new Guard(present.all));
       if (steps.length === 0) lines.push({ text: "Nothing to change." });
       const finish = async (now: Work): Promise<Line[]> => {
-        // The server replaces `auth` entries, so those ACLs never match the file.
-        const stale = (await compare(now)).filter((change) =>
-          change.kind === "acl"
-            ? !hasAuthEntry(change.acl)
-            : change.kind === "create" || change.kind === "set",
+        const closed: string[] = [];
+        const after = await readZnodes(now, ["/"], { depth: "data", names, closed });
+        const hidden = new Set(closed);
+        const stale = (await now.gather(changesTo(wanted, after))).filter(
+          (change) =>
+            ![...pathsAbove(change.path), change.path].some((path) => hidden.has(path)) &&
+            // The server replaces `auth` entries, so those ACLs never match the file.
+            (change.kind === "acl" ? !hasAuthEntry(change.acl) : ["create", "set"].includes(change.kind)),
         );
         return resultLines(
           "Imported the file.",
           changeLines(stale, "Changed after the preview. Import again to", "warning"),
-        );
+        ).concat(listPaths("Could not verify # that you cannot read", closed));
       };
       return { lines, steps, action: "Import", finish };
     },

@@ -68,6 +68,10 @@ export class Work {
     for (const call of this.#open) if (call.isRepeatable || !call.wasSent) call.fail(this.#halt);
   }
 
+  get isStopped(): boolean {
+    return this.#halt !== null;
+  }
+
   /** Throws a `Halt` if the work has to end. */
   check(): void {
     if (this.#halt !== null) throw this.#halt;
@@ -121,7 +125,7 @@ export class Work {
   }
 
   /** Runs a job for each item, some of them at the same time. The list may grow meanwhile. */
-  async each<T>(items: readonly T[], run: (item: T) => Promise<void>): Promise<void> {
+  async each<T>(items: readonly T[], run: (item: T) => Promise<unknown>): Promise<void> {
     for (let at = 0; at < items.length;) {
       const some = items.slice(at, at + lanes);
       at += some.length;

@@ -1,6 +1,6 @@
 import { OpCode } from "../../../protocol/opcodes.ts";
 import type { MultiRequestOp } from "../../../protocol/records/multiRecords.ts";
-import { NoAuthError, NoNodeError } from "../../client/browser/browserClient.ts";
+import { BadVersionError, NoAuthError, NoNodeError } from "../../client/browser/browserClient.ts";
 import { throwRefusal } from "../../client/multiForm.ts";
 import { unless } from "../../client/unless.ts";
 import { raisesMax, transactionBytesMax } from "../../core/changes/copyChanges.ts";
@@ -12,7 +12,8 @@ import { isHiddenAcl, isSameAcl } from "../../core/changes/znodeWalk.ts";
 import { parentOf } from "../nameText.ts";
 import { isUnanswered } from "../submission.tsx";
 import { numberText } from "../timeWords.ts";
-import { changeLines, type Line, type Named } from "./choreWords.ts";
+import { changeLines, listPaths, type Line, type Named } from "./choreWords.ts";
+import type { Guard } from "./guard.ts";
 import { hasAuthEntry, withTemporaryAcls } from "./lostAccess.ts";
 import { lanes, type Work } from "./work.ts";
 
@@ -23,23 +24,20 @@ type State = "todo" | "open" | "done";
 export interface Step {
   state: State;
   readonly changes: readonly Named[];
-  /** Whether it is independent of the steps next to it. */
-  readonly isApart?: boolean;
-  /** Rejects if it must not be written. */
-  prepare?: (work: Work) => Promise<void>;
-  write(work: Work): Promise<unknown>;
+  readonly guard: Guard;
+  /** The temporary ACL entry that it removes. */
+  readonly temporary?: string | undefined;
+  write(work: Work, verified: Awaited<ReturnType<Guard["prepare"]>>): Promise<unknown>;
   /** Infers from the znodes whether the server applied it. */
   findState(work: Work): Promise<State>;
+  zxid: bigint;
 }
 
-/** Runs just before a deletion. Resolves with false to skip it, or rejects to fail the operation. */
-export type Guard = (work: Work, path: string) => Promise<boolean>;
-
-/** Returns the preview of changes, and their steps: as few transactions as possible, then the ACLs. */
+/** Returns the preview of changes, and their steps: in as few requests as possible. */
 export async function planChanges(
   work: Work,
   wanted: readonly Change[],
-  guard?: Guard,
+  guard: Guard,
 ): Promise<{ lines: Line[]; steps: Step[] }> {
   const isCreating = wanted.some(({ kind }) => kind === "create");
   const changes = isCreating ? withTemporaryAcls(wanted, await work.identities()) : wanted;
@@ -48,64 +46,70 @@ export async function planChanges(
   if (numbers > raisesMax)
     throw new Error(`Too many sequence numbers to skip. Use zabra import --sequence-max ${numbers}`);
   const helpers = new Set(raises.map(({ child }) => child));
-  let batches = await work.gather(opBatches(opsOf(changes, null), requestBytesMax));
-  let bytes = 0;
-  const fits = batches.every((ops) => ops.every((op) => (bytes += bytesOf(op)) <= transactionBytesMax));
-  if (fits && batches.length > 1) batches = [batches.flat()];
-  const steps = batches.map((ops) => transaction(ops, helpers, guard));
-  // Detect conflicts before the first deletion rather than halfway through.
-  const [first, ...later] = steps.filter((step) => step.changes.some(isDeletion));
-  const { prepare } = first ?? {};
-  if (later.length > 0)
-    first.prepare = async (now) => {
-      for (const step of later) await step.prepare?.(now);
-      await prepare?.(now);
-    };
-  const lines = changeLines(wanted, "Will");
-  if (changes.length > wanted.length)
-    lines.push({
-      text: "Read-only parents get a temporary ACL entry for you while their children are created.",
-    });
-  if (steps.length > 1)
-    lines.push({ text: `Not atomic: takes ${steps.length} transactions.`, tone: "warning" });
-  return { lines, steps: steps.concat(changes.filter((change) => change.kind === "acl").map(aclStep)) };
+  const toSteps = async (some: readonly Change[]): Promise<Step[]> => {
+    const batches = await work.gather(opBatches(opsOf(some, null), requestBytesMax));
+    let bytes = 0;
+    const fits = batches.every((ops) => ops.every((op) => (bytes += bytesOf(op)) <= transactionBytesMax));
+    return (fits && bytes > 0 ? [batches.flat()] : batches).map((ops) => transaction(ops, helpers, guard));
+  };
+  const acls = changes.filter((change) => change.kind === "acl").map((change) => aclStep(change, guard));
+  // A copy gets its final ACLs before its source is deleted.
+  const isLast = (change: Change): boolean => acls.length > 0 && isDeletion(change);
+  const first = await toSteps(changes.filter((change) => !isLast(change)));
+  const steps = first.concat(acls, await toSteps(changes.filter(isLast)));
+  const lines = changeLines(wanted, "Will").concat(listTemporary(acls, "Will add"));
+  if (steps.length > 1) lines.push({ text: `Not atomic: takes ${steps.length} requests.`, tone: "warning" });
+  return { lines, steps };
+}
+
+function listTemporary(steps: readonly Step[], prefix: string): Line[] {
+  const some = steps.filter(({ temporary }) => temporary);
+  const paths = some.map(({ changes }) => changes[0].path);
+  return listPaths(`${prefix} a temporary admin ACL entry for ${some[0]?.temporary} on #`, paths, "warning");
 }
 
 const isDeletion = ({ kind }: Named): boolean => kind === "delete";
+const isAcl = ({ changes }: Step): boolean => changes[0]?.kind === "acl";
 const pathOf = ({ record }: MultiRequestOp): string => record.path ?? "";
 
 /** @param helpers Paths of the temporary children that advance a sequence counter. */
-function transaction(all: MultiRequestOp[], helpers: ReadonlySet<string>, guard?: Guard): Step {
+function transaction(all: MultiRequestOp[], helpers: ReadonlySet<string>, guard: Guard): Step {
   const real = all.filter((op) => !helpers.has(pathOf(op)));
-  let ops = all;
   let sentAtZxid = 0n;
   return {
     state: "todo",
+    guard,
+    zxid: 0n,
     changes: real.map((op) => ({
       kind: op.type === OpCode.delete ? "delete" : op.type === OpCode.setData ? "set" : "create",
       path: pathOf(op),
     })),
-    async prepare(work) {
-      const gone = new Set<MultiRequestOp>();
-      await work.each(real, async (op) => {
-        if (op.type === OpCode.delete && (await guard?.(work, pathOf(op))) === false) gone.add(op);
-      });
-      ops = all.filter((op) => !gone.has(op));
-    },
-    async write(work) {
+    async write(work, { missing, versions }) {
+      const writes = all.filter((op) => !missing.has(pathOf(op)));
+      let bytes = writes.reduce((sum, op) => sum + bytesOf(op), 0);
+      const ops = Array.from(versions, ([path, version]): MultiRequestOp => ({
+        type: OpCode.check,
+        record: { path, version },
+      }))
+        .filter((op) => (bytes += bytesOf(op)) <= transactionBytesMax)
+        .concat(writes);
       sentAtZxid = work.lastZxid;
       const [only] = ops;
       // Send a single operation unwrapped so that it can use all of jute.maxbuffer.
       if (ops.length === 1 && only.type !== OpCode.check)
         await work.ask(only.type, pathOf(only), only.record);
       else if (ops.length > 0) throwRefusal(await work.ask(OpCode.multi, "", ops), (i) => pathOf(ops[i]));
+      this.zxid = work.lastZxid;
     },
     async findState(work) {
       // Skipping sequence numbers twice does no harm.
       if (real.length === 0) return "todo";
       const found = new Set<State | null>();
       await work.each(real, async (op) => {
-        found.add(await findEvidence(work, op, sentAtZxid).catch(unless(NoAuthError, null)));
+        const evidence = await findEvidence(work, op, sentAtZxid).catch(unless(NoAuthError, null));
+        // Later writes have higher zxids.
+        if (typeof evidence === "bigint" && (this.zxid === 0n || evidence < this.zxid)) this.zxid = evidence;
+        found.add(typeof evidence === "bigint" ? "done" : evidence);
       });
       // The transaction is atomic, so one untouched znode proves that none of it was applied.
       return (["todo", "open", "done"] as const).find((state) => found.has(state)) ?? "open";
@@ -113,11 +117,15 @@ function transaction(all: MultiRequestOp[], helpers: ReadonlySet<string>, guard?
   };
 }
 
-/** Returns what one operation reveals about its transaction, or null if later writes hide its effect. */
-async function findEvidence(work: Work, op: MultiRequestOp, sentAtZxid: bigint): Promise<State | null> {
+/** Returns the state of an operation, its zxid if it wrote data, or null if later writes hide its effect. */
+async function findEvidence(
+  work: Work,
+  op: MultiRequestOp,
+  sentAtZxid: bigint,
+): Promise<State | bigint | null> {
   const path = pathOf(op);
   const stat = await work.stat(path);
-  if (!("data" in op.record)) return stat !== null && stat.czxid <= sentAtZxid ? "todo" : "done";
+  if (!("data" in op.record)) return stat === null ? "done" : stat.czxid <= sentAtZxid ? "todo" : null;
   if (stat === null) {
     const parent = await work.stat(parentOf(path));
     // If the parent's children changed, the znode may have been created and deleted again.
@@ -125,17 +133,20 @@ async function findEvidence(work: Work, op: MultiRequestOp, sentAtZxid: bigint):
   }
   if (stat.mzxid <= sentAtZxid) return "todo";
   const found = await work.read(OpCode.getData, path).catch(unless(NoNodeError, null));
-  if (found !== null && isSameData(found.data, op.record.data)) return "done";
+  if (found !== null && isSameData(found.data, op.record.data))
+    return op.type === OpCode.setData ? stat.mzxid : stat.czxid;
   const version = "version" in op.record ? op.record.version + 1 : 0;
   return stat.version > version || isCount(path) ? null : "open";
 }
 
-function aclStep(change: Extract<Change, { kind: "acl" }>): Step {
-  const { path, acl, version } = change;
+function aclStep(change: Extract<Change, { kind: "acl" }> & Pick<Step, "temporary">, guard: Guard): Step {
+  const { path, acl, version, temporary } = change;
   return {
     state: "todo",
+    guard,
+    zxid: 0n,
     changes: [change],
-    isApart: true,
+    temporary,
     write: (work) => work.ask(OpCode.setACL, path, { path, acl: [...acl], version }),
     async findState(work) {
       const { acl: found, stat } = await work.read(OpCode.getACL, path);
@@ -154,7 +165,10 @@ export function stateLines(steps: readonly Step[]): Line[] {
   if (steps.every(({ state }) => state === "todo")) return [{ text: "This attempt changed nothing." }];
   const changesIn = (state: State): Named[] =>
     steps.flatMap((step) => (step.state === state ? step.changes : []));
+  const unwritten = new Set(changesIn("todo").flatMap(({ kind, path }) => (kind === "create" ? path : [])));
+  const pending = steps.filter(({ state, changes }) => state !== "done" && !unwritten.has(changes[0]?.path));
   return [
+    ...listTemporary(pending, "Unless you resume, check for and remove"),
     ...changeLines(changesIn("done"), "Applied:", "good"),
     ...changeLines(changesIn("open"), "Outcome unknown:", "warning"),
     ...changeLines(changesIn("todo"), "Not applied:"),
@@ -165,18 +179,31 @@ export function stateLines(steps: readonly Step[]): Line[] {
 export async function writeSteps(work: Work, steps: readonly Step[]): Promise<void> {
   // Until the server has responded, Stop still prevents every write.
   await work.read(OpCode.sync, "/");
+  const applied = steps.filter(({ state }) => state === "done");
   const open = steps.filter(({ state }) => state === "open");
-  await work.each(open, async (step) => void (step.state = await step.findState(work)));
+  await work.each(open, async (step) => setState(step, await step.findState(work)));
+  // A restore or another client may have undone earlier steps.
+  for (const step of applied)
+    await work.each(step.changes, ({ kind, path }) =>
+      step.guard.verify(work, path, kind === "set" ? kind : "acl").catch((error: unknown) => {
+        if (error instanceof NoNodeError || error instanceof BadVersionError) step.state = "open";
+        throw error;
+      }),
+    );
   if (open.some(({ state }) => state === "open"))
     throw new Error("Cannot tell whether the last request was applied: its znodes have changed since");
   const countOf = (some: readonly Step[]): number => some.reduce((sum, step) => sum + step.changes.length, 0);
   const left = steps.filter(({ state }) => state !== "done");
   const total = countOf(steps);
   let done = total - countOf(left);
+  const firstDeletion = left.findIndex(({ changes }) => changes.some(isDeletion));
   for (let at = 0; at < left.length;) {
     work.said = `Applied ${numberText(done)} of ${numberText(total)} changes`;
     work.share = 1 - (left.length - at) / steps.length;
-    const some = left.slice(at, at + (left[at].isApart === true ? lanes : 1));
+    // Detect conflicts before the first write and the first deletion, rather than halfway through.
+    if (at === 0 || at === firstDeletion)
+      for (const step of left.slice(at + 1)) if (!isAcl(step)) await step.guard.prepare(work, step.changes);
+    const some = isAcl(left[at]) ? left.slice(at, at + lanes).filter(isAcl) : [left[at]];
     const results = await Promise.allSettled(some.map((step) => writeStep(work, step)));
     for (const result of results) if (result.status === "rejected") throw result.reason;
     at += some.length;
@@ -184,11 +211,16 @@ export async function writeSteps(work: Work, steps: readonly Step[]): Promise<vo
   }
 }
 
+function setState(step: Step, state: State): void {
+  step.state = state;
+  if (state === "done") for (const change of step.changes) step.guard.record(change, step.zxid);
+}
+
 async function writeStep(work: Work, step: Step): Promise<void> {
-  await step.prepare?.(work);
+  const verified = await step.guard.prepare(work, step.changes);
   try {
-    await step.write(work);
-    step.state = "done";
+    await step.write(work, verified);
+    setState(step, "done");
   } catch (error) {
     if (isUnanswered(error)) step.state = "open";
     throw error;

@@ -1,9 +1,10 @@
 import { useSignal } from "@preact/signals";
 import type { JSX } from "preact";
-import type { CreateModeName } from "../../client/browser/browserClient.ts";
+import { NodeExistsError, NoNodeError, type CreateModeName } from "../../client/browser/browserClient.ts";
+import { unless } from "../../client/unless.ts";
 import { chooseZnode, focusChosen } from "../pageRoute.ts";
 import { DialogBox } from "../dialogBox.tsx";
-import { nameText, childPath } from "../nameText.ts";
+import { nameText, childPath, parentOf } from "../nameText.ts";
 import { login } from "../pageSession.ts";
 import type { Submission } from "../submission.tsx";
 
@@ -13,12 +14,20 @@ export function CreateDialog({ parent, onClose }: { parent: string; onClose: () 
   const create = async (form: FormData, submission: Submission): Promise<void> => {
     const field = (name: string): string => String(form.get(name) ?? "");
     const name = field("name").replace(/^\/+|\/+$/g, "");
-    const mode = field("mode") as CreateModeName;
-    if (name === "" && mode !== "persistent-sequential") throw new Error("Enter a name");
+    const type = field("mode") as CreateModeName;
+    if (name === "" && type !== "persistent-sequential") throw new Error("Enter a name");
     const acl = field("access") === "creator" ? "creator" : "open";
     const session = await submission.connect();
-    const options = { mode, acl, parents: true, signal: submission.signal } as const;
-    chooseZnode(await submission.track(session.create(childPath(parent, name), field("data"), options)));
+    // Unlike `parents: true`, this never recreates `parent` with another ACL.
+    const add = async (path: string, data = "", mode: CreateModeName = "persistent"): Promise<string> => {
+      const send = () => session.create(path, data, { mode, acl, signal: submission.signal });
+      return send().catch(async (error: unknown) => {
+        if (!(error instanceof NoNodeError) || parentOf(path) === parent) throw error;
+        await add(parentOf(path)).catch(unless(NodeExistsError, null));
+        return send();
+      });
+    };
+    chooseZnode(await submission.track(add(childPath(parent, name), field("data"), type)));
   };
   return (
     <DialogBox
@@ -39,7 +48,7 @@ export function CreateDialog({ parent, onClose }: { parent: string; onClose: () 
         {nameText(typed.value) !== typed.value && <small>Displayed as {nameText(typed.value)}</small>}
       </label>
       <label>
-        Content
+        Data
         <textarea name="data" rows={4} spellcheck={false} class="mono" />
       </label>
       <label>

@@ -6,6 +6,7 @@ import { unpackedBytesMax } from "../chores/gzip.ts";
 import { saveFile } from "../chores/transferChores.tsx";
 import { nameOf } from "../nameText.ts";
 import { place } from "../pagePlace.ts";
+import { Submission } from "../submission.tsx";
 import { sizeWords } from "../timeWords.ts";
 import { DataEditor, drafts, keepDraft } from "./dataEditor.tsx";
 import {
@@ -74,7 +75,15 @@ export function DataBox({ path, data, stat, gzip }: DataBoxProps): JSX.Element {
   ];
   const change = (): void => {
     const text = isCut ? null : editableData(data, form);
-    if (text !== null) keepDraft(path, { form, text, before: data, stat, isPacked: gzip === "unpacked" });
+    if (text !== null)
+      keepDraft(path, {
+        form,
+        text,
+        before: data,
+        stat,
+        isPacked: gzip === "unpacked",
+        submission: new Submission(),
+      });
   };
   return (
     <div class="panel data-box">

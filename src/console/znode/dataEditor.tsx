@@ -19,6 +19,8 @@ interface Draft {
   readonly stat: Stat;
   /** Whether the znode holds them as gzip. */
   readonly isPacked: boolean;
+  /** Outlives the editor, because a sent write does. */
+  readonly submission: Submission;
 }
 
 /** Unsaved edits by path. They survive navigation. */
@@ -35,8 +37,8 @@ function dropDraft(path: string): void {
 }
 
 /** Saves a draft unless the znode changed since the edit began. */
-async function saveDraft(path: string, draft: Draft, submission: Submission): Promise<void> {
-  const { text, form, before, stat, isPacked } = draft;
+async function saveDraft(path: string, draft: Draft): Promise<void> {
+  const { text, form, before, stat, isPacked, submission } = draft;
   const data = dataOfText(text, form, before);
   const stored = isPacked ? await bytesIn(await packed(new Blob([data.slice()]))) : data;
   const { signal } = submission;
@@ -52,18 +54,18 @@ async function saveDraft(path: string, draft: Draft, submission: Submission): Pr
 interface DataEditorProps {
   readonly path: string;
   readonly draft: Draft;
-  /** What the znode holds now, which somebody else may have changed. */
-  readonly data: Uint8Array;
-  readonly stat: Stat;
+  /** The current value, unless the znode is deleted or unreadable. */
+  readonly data?: Uint8Array;
+  readonly stat?: Stat;
 }
 
 /** Edits the data of a znode. A concurrent change is shown, and overwritten only on request. */
 export function DataEditor({ path, draft, data, stat }: DataEditorProps): JSX.Element {
-  const submission = useSubmission();
+  const submission = useSubmission(draft.submission);
   const { isBusy } = submission;
   const box = useRef<HTMLFormElement>(null);
   // The watch may tell of the page's own change before the answer does.
-  const isOld = stat.mzxid !== draft.stat.mzxid && !isBusy.value;
+  const isOld = stat?.mzxid !== draft.stat.mzxid && !isBusy.value;
   // The button that has led here has gone. Elsewhere, somebody goes on with something else.
   useLayoutEffect(() => {
     if (document.activeElement === document.body) box.current?.querySelector("textarea")?.focus();
@@ -75,7 +77,7 @@ export function DataEditor({ path, draft, data, stat }: DataEditorProps): JSX.El
   };
   const save = (event: Event): void => {
     event.preventDefault();
-    if (!isOld) void submission.run(() => saveDraft(path, draft, submission));
+    if (!isOld) void submission.run(() => saveDraft(path, draft));
   };
   const onKeyDown = (event: KeyboardEvent): void => {
     if (event.key === "Enter" && (event.ctrlKey || event.metaKey)) save(event);
@@ -93,7 +95,7 @@ export function DataEditor({ path, draft, data, stat }: DataEditorProps): JSX.El
         </button>
       </header>
       <SubmissionStatus of={submission} />
-      {isOld && (
+      {isOld && stat && (
         <div role="alert" class="note warning znode-row">
           <p>The data changed on the server after you started editing.</p>
           <button type="button" onClick={() => dropDraft(path)}>
@@ -105,7 +107,7 @@ export function DataEditor({ path, draft, data, stat }: DataEditorProps): JSX.El
         </div>
       )}
       <DataText text={fieldText(draft.text)} form={draft.form} onInput={change} />
-      {isOld && (
+      {isOld && data && (
         <>
           <p class="data-note">Current value</p>
           <DataText text={shownData(data, draft.form).text} form={draft.form} label="Current value" />

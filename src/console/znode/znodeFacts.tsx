@@ -98,7 +98,7 @@ function SessionLink({ id }: { readonly id: string }): JSX.Element {
 /** Servers report an owner of 0 for container and TTL znodes, too. */
 function describeType({ ephemeralOwner: owner }: Stat): ComponentChildren {
   if (owner !== 0n) return ["Ephemeral, owned by session ", <SessionLink key="id" id={formatHex(owner)} />];
-  return ["Persistent, container or TTL", <small key="note">ZooKeeper does not report which</small>];
+  return "Persistent, container or TTL";
 }
 
 function Quota({ quota: { limits, used } }: { quota: NonNullable<ShownZnode["quota"]> }): JSX.Element {

@@ -8,6 +8,7 @@ import { nameText } from "../nameText.ts";
 import { connection } from "../pageSession.ts";
 import { CreateDialog } from "./createDialog.tsx";
 import { DataBox } from "./dataBox.tsx";
+import { DataEditor, drafts } from "./dataEditor.tsx";
 import { followChosen, shownZnode, type ShownZnode } from "./shownZnode.ts";
 import { ZnodeFacts } from "./znodeFacts.tsx";
 
@@ -19,6 +20,7 @@ export function ZnodePane(): JSX.Element {
   const isWaiting = shownZnode.value?.path !== chosen && connection.value.state !== "connected";
   const znode = isWaiting ? null : shownZnode.value;
   const exists = znode?.isMissing === false;
+  const draft = typeof znode?.data === "string" && drafts.value.get(znode.path);
   return (
     <section class="znode-pane" aria-label="Znode">
       <ChoreBar />
@@ -29,6 +31,7 @@ export function ZnodePane(): JSX.Element {
       {isWaiting && <p class="note">This znode will load once the console is connected.</p>}
       {znode?.isMissing && <p class="note">{nameText(znode.path)} does not exist.</p>}
       {exists && <ChoreBar path={znode.path} />}
+      {draft && <DataEditor key={znode.path} path={znode.path} draft={draft} />}
       {exists && <Body znode={znode} />}
     </section>
   );
