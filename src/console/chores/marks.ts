@@ -3,15 +3,14 @@ import { isOwn, isQuota } from "../../core/changes/ownPaths.ts";
 import { pathsAbove } from "../../core/changes/znodeWalk.ts";
 import { zk } from "../pageSession.ts";
 
-/** The paths that the reader has marked in the tree, for a chore with several znodes. */
+/** The selection for bulk operations. */
 export const marks = signal<ReadonlySet<string>>(new Set());
 
-/** The servers keep these for themselves. */
+/** Whether a path is reserved. */
 export function isFixed(path: string): boolean {
   return path === "/" || path === "/zookeeper" || isOwn(path) || isQuota(path);
 }
 
-/** Marks znodes, or takes their marks away. */
 export function mark(paths: Iterable<string>, isOn: boolean): void {
   const next = new Set(marks.peek());
   for (const path of paths)
@@ -20,7 +19,7 @@ export function mark(paths: Iterable<string>, isOn: boolean): void {
   marks.value = next;
 }
 
-/** Returns the marked paths in their order, without those that are below another one. */
+/** Returns the topmost selected paths, sorted. */
 export function markedRoots(): string[] {
   const all = marks.value;
   return [...all].filter((path) => !pathsAbove(path).some((above) => all.has(above))).sort();

@@ -13,9 +13,9 @@ import type { Identities } from "./lostAccess.ts";
 /** Interrupts an operation that can be resumed. A write that fails with it was not sent. */
 export class Halt extends Error {}
 
-/** Time after which the page has its turn. */
+/** Yield to the browser after this long. */
 const sliceMs = 30;
-/** Requests that are on their way at the same time. */
+/** Concurrent requests. */
 export const lanes = 100;
 
 const isUp = (state?: string): boolean => state === "connected" || state === "read-only";
@@ -28,13 +28,12 @@ function withChroot<T extends object>(request: T): T {
   return "path" in request ? { ...request, path: fullPath(String(request.path), chroot) } : request;
 }
 
-/** One run of a chore: it asks the server, says how far it is, and can be stopped. */
+/** One cancelable run of a bulk operation. */
 export class Work {
-  /** How far it is, in words. */
+  /** Progress message. */
   said = "";
-  /** How far it is, from 0 to 1, if anybody knows. */
+  /** Progress from 0 to 1. */
   share: number | undefined;
-  /** The zxid of the latest response. */
   lastZxid = 0n;
   readonly #open = new Set<AnyCall>();
   #halt: Halt | null = null;
@@ -72,12 +71,11 @@ export class Work {
     return this.#halt !== null;
   }
 
-  /** Throws a `Halt` if the work has to end. */
   check(): void {
     if (this.#halt !== null) throw this.#halt;
   }
 
-  /** Sends a request as it is: the methods of the client take no data for empty data. */
+  /** Sends a raw request, which preserves null data. */
   async ask<Type extends AskedType>(
     type: Type,
     path: string,
@@ -96,7 +94,6 @@ export class Work {
     }
   }
 
-  /** Sends one of the reads that take a path alone. */
   read<Type extends Read>(type: Type, path: string): Promise<ReplyOf<Type>> {
     return this.ask(type, path, { path, watch: false } as RecordOf<Type>);
   }
@@ -111,7 +108,7 @@ export class Work {
     return (answer?.clientInfo ?? []).map((each) => ({ scheme: each.authScheme ?? "", id: each.user ?? "" }));
   }
 
-  /** Collects what takes long to make, and lets the page have its turns meanwhile. */
+  /** Collects items, yielding to the browser regularly. */
   async gather<T>(items: Iterable<T>): Promise<T[]> {
     const all: T[] = [];
     for (const item of items) {
@@ -124,7 +121,7 @@ export class Work {
     return all;
   }
 
-  /** Runs a job for each item, some of them at the same time. The list may grow meanwhile. */
+  /** Runs jobs in concurrent batches. The list may grow. */
   async each<T>(items: readonly T[], run: (item: T) => Promise<unknown>): Promise<void> {
     for (let at = 0; at < items.length;) {
       const some = items.slice(at, at + lanes);

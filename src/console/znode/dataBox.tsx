@@ -47,7 +47,6 @@ function beginningOf(data: Uint8Array): Uint8Array {
   return data.subarray(0, end);
 }
 
-/** The data of a znode in a form that suits them, and the way to change them. */
 export function DataBox({ path, data, stat, gzip }: DataBoxProps): JSX.Element {
   const wanted = useSignal<DataForm | null>(null);
   const edit = useRef<HTMLButtonElement>(null);
@@ -129,10 +128,10 @@ export function DataBox({ path, data, stat, gzip }: DataBoxProps): JSX.Element {
   );
 }
 
-/** The text of more data is made in a task of its own, and drawn in another one. */
+/** Larger data is formatted and rendered in separate tasks. */
 const atOnceBytesMax = 200_000;
 
-/** Returns the text of data. Of large data it is the former text, or null, for a moment. */
+/** For large data, briefly returns the previous text or null. */
 function useShown(data: Uint8Array, form: DataForm): ShownData | null {
   const isLate = form !== "image" && data.length > atOnceBytesMax;
   const late = useSignal<ShownData | null>(null);
