@@ -29,7 +29,7 @@ export function MemberTable({ id, members }: Pick<ServerEvent, "id" | "members">
             <td>{member.epoch ?? "–"}</td>
             <td class="mono">{member.zxid ?? "–"}</td>
             <td>
-              {member.address} {member.id === id && <span class="badge">this page</span>}
+              {member.address} {member.id === id && <span class="faint">this page</span>}
             </td>
           </tr>
         ))}
