@@ -168,6 +168,7 @@ export const znodeScenarios: readonly Scenario[] = [
       await page.getByLabel("Name", { exact: true }).fill("bed/rose");
       await page.getByRole("dialog").getByLabel("Data").fill("red");
       await page.getByRole("button", { name: "Create" }).click();
+      await page.getByRole("dialog").waitFor({ state: "detached" });
       await untilData(page, "red");
       equal(new TextDecoder().decode((await zk.get("/garden/bed/rose")).data), "red");
       await visit(stage, "tree/garden");

@@ -10,7 +10,7 @@ import type { Work } from "./work.ts";
 
 type Expected = Partial<Stat> & { readonly created?: number; readonly isWritten?: true };
 
-/** Checks that znodes are as previewed, or as last written. A version alone misses recreation and ACL changes. */
+/** Checks that znodes are as previewed or as last written. A version misses recreation and ACL changes. */
 export class Guard {
   /** Maps each source to its copy, and each copy to its source. */
   readonly pairs = new Map<string, string>();
@@ -31,7 +31,7 @@ export class Guard {
     this.#expected.set(path, kind === "delete" ? null : { aversion: 0, ...next });
   }
 
-  /** Resolves with the stat, with null if the znode may be missing, or with nothing if it cannot be checked. */
+  /** Resolves with the stat, null if the znode may be missing, or nothing if it cannot be checked. */
   async verify(work: Work, path: string, use: Named["kind"] | "pair"): Promise<Stat | null | void> {
     const expected = this.#expected.get(path);
     // Quota usage changes with each write.
