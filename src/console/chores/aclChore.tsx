@@ -17,6 +17,7 @@ import { readZnodes } from "./readZnodes.ts";
 import type { Work } from "./work.ts";
 import { planChanges } from "./writeSteps.ts";
 
+/** Replaces the ACL of a znode, or also of all below it. `shown` is the one that the page shows. */
 export function aclChore(path: string, shown: readonly AclEntry[]): Chore {
   const before = shown.map(({ scheme, id, perms }) => `${scheme}:${id}:${perms}`).join("\n");
   return {
@@ -74,6 +75,7 @@ export function aclChore(path: string, shown: readonly AclEntry[]): Chore {
   };
 }
 
+/** Reads the ACLs, and finds the znodes whose ACL differs from `acl`. */
 async function scanAcls(work: Work, root: string, acl: readonly ACL[], isRecursive: boolean) {
   const closed: string[] = [];
   const names = () => (isRecursive ? null : []);
@@ -84,6 +86,7 @@ async function scanAcls(work: Work, root: string, acl: readonly ACL[], isRecursi
   return { read, closed, different: new Map(different) };
 }
 
+/** Reads the entries of the form. Throws an Error that names the wrong line. */
 function aclIn(text: string, before: string): ACL[] {
   const known = new Set(before.split("\n"));
   const acl = text.split("\n").flatMap((written, i) => {

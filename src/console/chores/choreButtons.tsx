@@ -24,6 +24,7 @@ export function AclButton({ path, acl }: { path: string; acl: readonly AclEntry[
   return place.value.isReadOnly || isOwn(path) ? null : button("Access", () => aclChore(path, acl));
 }
 
+/** The toolbar of the current znode or, without a path, of the selected znodes. */
 export function ChoreBar({ path }: { readonly path?: string }): JSX.Element | null {
   const isSelection = path === undefined;
   if (isSelection ? marks.value.size === 0 : isOwn(path)) return null;

@@ -188,6 +188,7 @@ function ChoreForm({ chore, shown, work, submit, reset, leave }: FormProps): JSX
   );
 }
 
+/** A labeled checkbox. */
 export function Tick(props: { name: string; words: string; isOn?: boolean }): JSX.Element {
   return (
     <label class="chores-tick">

@@ -15,6 +15,7 @@ export interface Line {
 
 export type Named = Pick<Change, "kind" | "path">;
 
+/** Truncates a list, and counts the rest. */
 export function truncate(items: readonly string[], max: number): readonly string[] {
   return items.length <= max + 1
     ? items
@@ -32,6 +33,7 @@ export function resultLines(text: string, gaps: readonly Line[]): Line[] {
   return [{ text, tone: gaps.length === 0 ? "good" : undefined }, ...gaps];
 }
 
+/** Returns the path of a single znode, or the number of znodes. */
 export function whichWords(paths: readonly string[]): string {
   return paths.length === 1 ? nameText(paths[0]) : counted(paths.length, "selected znode");
 }
@@ -46,6 +48,7 @@ const textByKind = {
   unseen: "ignore the container or TTL type of #",
 };
 
+/** Returns a list for each kind of change. */
 export function changeLines(changes: readonly Named[], prefix: string, tone?: Line["tone"]): Line[] {
   return Object.entries(textByKind).flatMap(([kind, text]) => {
     const paths = changes.filter((change) => change.kind === kind).map(({ path }) => path);
@@ -63,6 +66,7 @@ const causeByCode: Readonly<Partial<Record<number, string>>> = {
   [ErrorCode.INVALIDACL]: "cannot have this ACL: a scheme or ID is invalid, or auth is used without a login",
 };
 
+/** Explains why an operation failed. */
 export function errorLine(error: unknown): Line {
   let text = visibleText(errorText(error), "\n");
   if (error instanceof ZooKeeperError) {

@@ -24,7 +24,7 @@ import { findChanged, readZnodes, ZnodeMap } from "./readZnodes.ts";
 import type { Work } from "./work.ts";
 import { planChanges } from "./writeSteps.ts";
 
-/** Copies or moves, like the shell's cp and mv. With `isInto`, the target is a parent. */
+/** Copies or moves one znode to a new path, or marked ones into a znode, as the shell's cp and mv do. */
 export function copyChore(verb: "Copy" | "Move", paths: readonly string[], isInto: boolean): Chore {
   return {
     title: `${verb} ${whichWords(paths)}`,

@@ -10,7 +10,7 @@ import { mark, marks } from "./marks.ts";
 import { findChanged, readZnodes, ZnodeMap } from "./readZnodes.ts";
 import { planChanges } from "./writeSteps.ts";
 
-/** Deselects deleted subtrees. Returns the root that contains the current znode. */
+/** Takes the marks from znodes that are gone, and from all below them. Returns the one that was shown. */
 export function forget(paths: readonly string[]): string | undefined {
   const gone = new Set(paths);
   const rootOf = (path: string) => [...pathsAbove(path), path].find((each) => gone.has(each));

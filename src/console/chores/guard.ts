@@ -23,6 +23,7 @@ export class Guard {
     this.#allowed = allowed;
   }
 
+  /** Records an applied change. */
   record({ kind, path }: Named, zxid: bigint): void {
     const next = { ...this.#expected.get(path), isWritten: true as const };
     if (kind === "create") next.czxid = zxid;

@@ -1,7 +1,9 @@
+/** Whether bytes begin as gzip does. */
 export function isGzip(bytes: Uint8Array): boolean {
   return bytes[0] === 0x1f && bytes[1] === 0x8b;
 }
 
+/** Returns bytes as gzip. */
 export function packed(plain: Blob): Promise<Blob> {
   return new Response(plain.stream().pipeThrough(new CompressionStream("gzip"))).blob();
 }
@@ -13,6 +15,7 @@ export async function bytesIn(blob: Blob): Promise<Uint8Array> {
 /** A browser unpacks each piece at once, and a piece may grow a thousand times. */
 const pieceBytes = 4096;
 
+/** Returns what gzip holds, or why not: it is `damaged`, or has more than `bytesMax` and is `too large`. */
 export async function unpacked(
   bytes: Uint8Array,
   bytesMax: number,
@@ -40,4 +43,5 @@ export async function unpacked(
   return bytesIn(new Blob(parts));
 }
 
+/** What the data of one znode may be when they are unpacked. */
 export const unpackedBytesMax = 16e6;

@@ -26,6 +26,7 @@ export type Identities = readonly { readonly scheme: string; readonly id: string
 export const isSuper = (identities: Identities): boolean =>
   identities.some(({ scheme }) => scheme === "super");
 
+/** The user who changes an ACL. */
 export interface Reader {
   readonly identities: Identities;
   /** `name:hash` of the page's own login, if the browser can tell. */
@@ -36,6 +37,7 @@ const keyOf = ({ id }: ACL): string => `${id.scheme}:${id.id}`;
 
 const permsOf = (acl: readonly ACL[]): number => acl.reduce((sum, { perms }) => sum | perms, 0);
 
+/** Returns the entries that may apply to a session. */
 function findOwnEntries(acl: readonly ACL[], identities: Identities): ACL[] {
   return acl.filter(
     ({ id: { scheme, id } }) =>

@@ -3,14 +3,15 @@ import { isOwn, isQuota } from "../../core/changes/ownPaths.ts";
 import { pathsAbove } from "../../core/changes/znodeWalk.ts";
 import { zk } from "../pageSession.ts";
 
-/** The selection for bulk operations. */
+/** The paths that the reader has marked in the tree, for a chore with several znodes. */
 export const marks = signal<ReadonlySet<string>>(new Set());
 
-/** Whether a path is reserved. */
+/** The servers keep these for themselves. */
 export function isFixed(path: string): boolean {
   return path === "/" || path === "/zookeeper" || isOwn(path) || isQuota(path);
 }
 
+/** Marks znodes, or takes their marks away. */
 export function mark(paths: Iterable<string>, isOn: boolean): void {
   const next = new Set(marks.peek());
   for (const path of paths)
@@ -19,7 +20,7 @@ export function mark(paths: Iterable<string>, isOn: boolean): void {
   marks.value = next;
 }
 
-/** Returns the topmost selected paths, sorted. */
+/** Returns the marked paths in their order, without those that are below another one. */
 export function markedRoots(): string[] {
   const all = marks.value;
   return [...all].filter((path) => !pathsAbove(path).some((above) => all.has(above))).sort();

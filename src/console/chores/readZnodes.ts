@@ -7,10 +7,11 @@ import { counted, sizeWords } from "../timeWords.ts";
 import { isSuper } from "./lostAccess.ts";
 import type { Work } from "./work.ts";
 
-/** Memory limits of one scan. */
+/** What one reading of a chore takes. A page has less memory than a command. */
 export const znodesMax = 500_000;
 export const bytesMax = 256e6;
 
+/** Returns the refusal of what is beyond the bounds. */
 export function tooMuch(): Error {
   return new Error(
     `The console handles up to ${counted(znodesMax, "znode")} and ${sizeWords(bytesMax)} at once. ` +
@@ -20,7 +21,7 @@ export function tooMuch(): Error {
 
 type ReadZnode = Znode & { readonly czxid?: bigint; readonly mzxid?: bigint };
 
-/** Znodes from a server or a file, parents first. */
+/** Znodes that the page has read from a server or a file, parents first. */
 export class ZnodeMap implements Znodes {
   readonly all = new Map<string, ReadZnode>();
   readonly #names = new Map<string, string[]>();
@@ -51,6 +52,7 @@ export class ZnodeMap implements Znodes {
   }
 }
 
+/** What a visit has found at a znode: the names of the children to visit, and the bytes that it has read. */
 type Visited = readonly [names: readonly (string | null)[], bytes: number];
 
 /**
@@ -86,14 +88,14 @@ export async function visit(
 }
 
 interface Reading {
-  /** Each level includes the previous one. */
+  /** What is read of each znode: its stat, also its ACL, or also its data. */
   readonly depth: "stat" | "acl" | "data";
-  /** Selects the children to read. Null means all. */
+  /** Returns the names of the children that are wanted. Null, as without it: all of them. */
   readonly names?: (path: string) => readonly string[] | null;
   readonly closed?: string[];
 }
 
-/** Not a snapshot. Containers and TTL znodes appear persistent. */
+/** Reads znodes one after the other: clients may change them meanwhile. Containers and TTLs look plain. */
 export async function readZnodes(
   work: Work,
   roots: readonly string[],

@@ -10,7 +10,9 @@ import { listPaths } from "./choreWords.ts";
 import { isGzip, unpacked, unpackedBytesMax } from "./gzip.ts";
 import { visit } from "./readZnodes.ts";
 
+/** The most znodes that a search finds. */
 const hitsMax = 200;
+/** Characters that are shown on each side of what is found. */
 const aroundLength = 30;
 
 interface Hit {
@@ -19,6 +21,7 @@ interface Hit {
   readonly around: string;
 }
 
+/** Finds the znodes at and below a path whose name or data have a text, in capitals or not. */
 export function searchChore(root: string): Chore {
   const hits = signal<readonly Hit[]>([]);
   const Hits = (): JSX.Element => (

@@ -16,6 +16,7 @@ import { bytesMax, findChanged, readZnodes, tooMuch, ZnodeMap, znodesMax } from 
 import type { Work } from "./work.ts";
 import { planChanges } from "./writeSteps.ts";
 
+/** Bytes and text for the lines of an export, by the means of a browser. */
 const pageCodec: ByteCodec = {
   utf8: (text) => new TextEncoder().encode(text),
   toBase64: base64,
@@ -29,9 +30,10 @@ const pageCodec: ByteCodec = {
   },
 };
 
-/** Time for the download to start. */
+/** A browser has begun to save a file after so long. */
 const savingMs = 60_000;
 
+/** Hands a file to the browser, which saves it. */
 export function saveFile(file: Blob, name: string): void {
   const link = document.createElement("a");
   link.download = name;
@@ -40,9 +42,10 @@ export function saveFile(file: Blob, name: string): void {
   setTimeout(() => URL.revokeObjectURL(link.href), savingMs);
 }
 
+/** Characters that go to the file at once. */
 const partLength = 64 * 1024;
 
-/** Writes the format of `zabra export`. */
+/** Saves znodes with all below them as the file that `zabra export` writes. */
 export function exportChore(paths: readonly string[]): Chore {
   return {
     title: `Export ${whichWords(paths)}`,
@@ -85,7 +88,7 @@ export function exportChore(paths: readonly string[]): Chore {
   };
 }
 
-/** Works like `zabra import`. */
+/** Creates and changes znodes as a file says, as `zabra import` does. */
 export function importChore(): Chore {
   return {
     title: "Import",
@@ -124,6 +127,7 @@ export function importChore(): Chore {
   };
 }
 
+/** Wrong lines that are shown. */
 const wrongMax = 10;
 
 const decoder = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
@@ -136,7 +140,7 @@ function lineText(line: Uint8Array): string {
   }
 }
 
-/** Parses an export file. */
+/** Reads all lines of a file. Rejects with an error that names the first wrong ones. */
 async function wantedBy(work: Work, file: unknown): Promise<Wanted> {
   if (!(file instanceof File)) throw new Error("Choose a file");
   if (file.size > bytesMax) throw tooMuch();

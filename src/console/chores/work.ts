@@ -13,9 +13,9 @@ import type { Identities } from "./lostAccess.ts";
 /** Interrupts an operation that can be resumed. A write that fails with it was not sent. */
 export class Halt extends Error {}
 
-/** Yield to the browser after this long. */
+/** Time after which the page has its turn. */
 const sliceMs = 30;
-/** Concurrent requests. */
+/** Requests that are on their way at the same time. */
 export const lanes = 100;
 
 const isUp = (state?: string): boolean => state === "connected" || state === "read-only";
@@ -28,12 +28,13 @@ function withChroot<T extends object>(request: T): T {
   return "path" in request ? { ...request, path: fullPath(String(request.path), chroot) } : request;
 }
 
-/** One cancelable run of a bulk operation. */
+/** One run of a chore: it asks the server, says how far it is, and can be stopped. */
 export class Work {
-  /** Progress message. */
+  /** How far it is, in words. */
   said = "";
-  /** Progress from 0 to 1. */
+  /** How far it is, from 0 to 1, if anybody knows. */
   share: number | undefined;
+  /** The zxid of the latest response. */
   lastZxid = 0n;
   readonly #open = new Set<AnyCall>();
   #halt: Halt | null = null;
@@ -71,11 +72,12 @@ export class Work {
     return this.#halt !== null;
   }
 
+  /** Throws a `Halt` if the work has to end. */
   check(): void {
     if (this.#halt !== null) throw this.#halt;
   }
 
-  /** Sends a raw request, which preserves null data. */
+  /** Sends a request as it is: the methods of the client take no data for empty data. */
   async ask<Type extends AskedType>(
     type: Type,
     path: string,
@@ -94,6 +96,7 @@ export class Work {
     }
   }
 
+  /** Sends one of the reads that take a path alone. */
   read<Type extends Read>(type: Type, path: string): Promise<ReplyOf<Type>> {
     return this.ask(type, path, { path, watch: false } as RecordOf<Type>);
   }
@@ -108,7 +111,7 @@ export class Work {
     return (answer?.clientInfo ?? []).map((each) => ({ scheme: each.authScheme ?? "", id: each.user ?? "" }));
   }
 
-  /** Collects items, yielding to the browser regularly. */
+  /** Collects what takes long to make, and lets the page have its turns meanwhile. */
   async gather<T>(items: Iterable<T>): Promise<T[]> {
     const all: T[] = [];
     for (const item of items) {
@@ -121,7 +124,7 @@ export class Work {
     return all;
   }
 
-  /** Runs jobs in concurrent batches. The list may grow. */
+  /** Runs a job for each item, some of them at the same time. The list may grow meanwhile. */
   async each<T>(items: readonly T[], run: (item: T) => Promise<unknown>): Promise<void> {
     for (let at = 0; at < items.length;) {
       const some = items.slice(at, at + lanes);

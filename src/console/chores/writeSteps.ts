@@ -33,6 +33,7 @@ export interface Step {
   zxid: bigint;
 }
 
+/** Returns the preview of changes, and their steps: in as few requests as possible. */
 export async function planChanges(
   work: Work,
   wanted: readonly Change[],
@@ -159,6 +160,7 @@ function aclStep(change: Extract<Change, { kind: "acl" }> & Pick<Step, "temporar
   };
 }
 
+/** Lists the changes by their outcome. */
 export function stateLines(steps: readonly Step[]): Line[] {
   if (steps.every(({ state }) => state === "todo")) return [{ text: "This attempt changed nothing." }];
   const changesIn = (state: State): Named[] =>

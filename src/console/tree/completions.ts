@@ -2,6 +2,7 @@ import type { ZooKeeper } from "../../client/browser/browserClient.ts";
 import { followZnode } from "../followZnode.ts";
 import { placeOfName } from "./levelTree.ts";
 
+/** Completions that are shown at once. */
 const completionsMax = 12;
 
 /**
@@ -20,10 +21,10 @@ export function completionsOf(names: readonly string[], text: string): string[] 
   return found;
 }
 
-/** Cache time, because children may change faster than you type. */
+/** Names stay for so long whatever happens: a folder may change more often than somebody types. */
 const restMs = 2000;
 
-/** Caches the children of a znode until they change. */
+/** The children of the znode whose path is being typed. They are read once, and again only after a change. */
 export function watchNames(zk: ZooKeeper, path: string) {
   let names: Promise<readonly string[]> | null = null;
   let readAtMs = 0;

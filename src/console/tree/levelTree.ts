@@ -1,6 +1,6 @@
 import { childPath, nameOf, parentOf } from "../nameText.ts";
 
-/** A visible row. */
+/** A row of the tree, as a screen reader hears it: "b, level 2, 3 of 10". */
 export interface TreeRow {
   readonly path: string;
   /** The last part of the path; `/` for the root. */
@@ -24,6 +24,7 @@ interface Level {
   isRead: boolean;
   /** Names that came after the first reading. */
   fresh: ReadonlySet<string>;
+  /** The open ones among the children, by name. */
   readonly open: Map<string, Level>;
 }
 
@@ -34,6 +35,7 @@ interface Level {
 export class LevelTree {
   readonly #levels = new Map<string, Level>();
 
+  /** The rows, with that of the root. */
   get rowCount(): number {
     const root = this.#levels.get("/");
     return 1 + (root === undefined ? 0 : rowsBelow(root));
@@ -48,6 +50,7 @@ export class LevelTree {
     return this.#levels.has(path);
   }
 
+  /** The names of the children, if the znode is open. */
   childrenOf(path: string): readonly string[] {
     return this.#levels.get(path)?.names ?? [];
   }
@@ -63,6 +66,7 @@ export class LevelTree {
     parent?.open.set(nameOf(path), level);
   }
 
+  /** Closes a znode and everything below it. */
   close(path: string): void {
     const level = this.#levels.get(path);
     if (level === undefined) return;
@@ -71,7 +75,7 @@ export class LevelTree {
     this.#levels.get(parentOf(path))?.open.delete(nameOf(path));
   }
 
-  /** Clears the names, but keeps znodes expanded. */
+  /** Forgets all names. What was open stays so, and shows its children when they have been read again. */
   forgetNames(): void {
     const paths = this.openPaths;
     this.close("/");
@@ -149,6 +153,7 @@ function rowsBelow({ names, open }: Level): number {
   return count;
 }
 
+/** Returns the place of a name in a sorted list, or -1. */
 function indexOfName(names: readonly string[], name: string): number {
   const at = placeOfName(names, name);
   return names[at] === name ? at : -1;

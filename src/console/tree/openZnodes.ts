@@ -8,6 +8,7 @@ import { LevelTree } from "./levelTree.ts";
 /** The open znodes. They stay open while another view is shown. */
 export const tree = new LevelTree();
 
+/** Changes whenever `tree` has changed. */
 export const revision = signal(0);
 const redraw = (): void => void (revision.value = revision.peek() + 1);
 
@@ -16,10 +17,12 @@ const follows = new Map<string, () => void>();
 /** Why the children of an open znode are not shown, by path. */
 const refusals = new Map<string, string>();
 
+/** Returns why the children of an open znode cannot be read, or undefined. */
 export function refusalOf(path: string): string | undefined {
   return refusals.get(path);
 }
 
+/** Opens a znode whose parent is open. */
 export function openZnode(path: string): void {
   tree.open(path);
   if (!tree.isOpen(path) || follows.has(path)) return;
@@ -27,6 +30,7 @@ export function openZnode(path: string): void {
   redraw();
 }
 
+/** Closes a znode and all below it. */
 export function closeZnode(path: string): void {
   tree.close(path);
   endClosed();
@@ -45,9 +49,10 @@ effect(() => {
   } else for (const path of tree.openPaths) follows.set(path, followChildren(session, path));
 });
 
-/** Throttles rereading the children of large znodes. */
+/** Each change has all names of a level read again. So a large one waits longer between two readings. */
 const namesPerMs = 5;
 
+/** Keeps the children of an open znode right. */
 function followChildren(session: ZooKeeper, path: string): () => void {
   const read = async (): Promise<number | undefined> => {
     try {
@@ -68,6 +73,7 @@ function followChildren(session: ZooKeeper, path: string): () => void {
   return keepReading(session, path, read, ({ type }) => type !== "changed").end;
 }
 
+/** Ends the watches of znodes that are closed, some of them with their parents. */
 function endClosed(): void {
   for (const [path, end] of follows)
     if (!tree.isOpen(path)) {

@@ -132,6 +132,7 @@ function useSlashKey(field: { readonly current: HTMLInputElement | null }): void
   }, []);
 }
 
+/** Returns why nobody can go to a path, or null. */
 async function missing(path: string): Promise<string | null> {
   // A session that is lost would let the reader wait.
   if (zk.value === null || connection.value.state === "lost")
@@ -148,6 +149,7 @@ function wholePath(typed: string): string {
   return `/${partsOf(typed).join("/")}`;
 }
 
+/** Splits what was typed into the znode whose children complete it, and the beginning of a name. */
 function splitPath(typed: string): { readonly above: string; readonly begin: string } {
   const at = typed.lastIndexOf("/");
   return { above: wholePath(typed.slice(0, at + 1)), begin: typed.slice(at + 1) };

@@ -4,6 +4,7 @@ import type { ZooKeeper } from "../../client/browser/browserClient.ts";
 import { keepReading } from "../followZnode.ts";
 import { zk } from "../pageSession.ts";
 
+/** What a row shows beside its name. */
 export interface RowFacts {
   readonly stat: Stat;
   /** How often it has changed while it was on the screen. */
@@ -15,6 +16,7 @@ interface Followed {
   end(): void;
 }
 
+/** The znodes on the screen, by path. */
 const followed = new Map<string, Followed>();
 /** Rows that pass by while somebody scrolls are not asked for. */
 const restMs = 60;
@@ -30,7 +32,7 @@ export function factsOf(path: string): RowFacts | null {
   return followed.get(path)?.facts.value ?? null;
 }
 
-/** Watches the stats of the visible rows. */
+/** Takes the paths of the rows on the screen. Their facts are kept right from then on. */
 export function showRows(paths: readonly string[]): void {
   if (paths.length === shown.length && paths.every((path, i) => path === shown[i])) return;
   const isFirst = followed.size === 0;

@@ -71,6 +71,7 @@ function onMarkKey({ key, shiftKey, ctrlKey, metaKey, altKey }: KeyboardEvent, p
   return true;
 }
 
+/** Marks the rows from the chosen one to another one. */
 export function markUpTo(path: string): void {
   const [from, to] = [tree.indexOf(chosenPath.value), tree.indexOf(path)];
   const rows = tree.rows(from === -1 ? to : Math.min(from, to), Math.max(from, to) + 1);
@@ -80,6 +81,7 @@ export function markUpTo(path: string): void {
   );
 }
 
+/** Opens a closed znode, and closes an open one. */
 export function toggle(path: string): void {
   if (tree.isOpen(path)) closeZnode(path);
   else openZnode(path);
@@ -91,6 +93,7 @@ function chooseRow(index: number): boolean {
   return true;
 }
 
+/** Goes to the next row whose name begins with what was typed. */
 function chooseTyped(letter: string, index: number, at: number): boolean {
   typed = at - typedAt > typingMs ? letter.toLowerCase() : typed + letter.toLowerCase();
   typedAt = at;

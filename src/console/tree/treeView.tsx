@@ -5,6 +5,7 @@ import { textScale, withText } from "../textScale.ts";
 import { PathSearch } from "./pathSearch.tsx";
 import { ZnodeTree } from "./znodeTree.tsx";
 
+/** The znodes as a tree, and the chosen one beside it. */
 export function TreeView(): JSX.Element {
   return (
     <div class="tree-view" style={{ "--tree-width": withText(width.value) }}>
@@ -26,7 +27,7 @@ const step = 16;
 
 const within = (width: number): number => Math.min(widthMax, Math.max(widthMin, Math.round(width)));
 
-/** In CSS pixels at the default text size. */
+/** Tree width as its reader has left it, in CSS pixels for text of the usual size. It grows with the text. */
 const width = signal(within(Number(localStorage.getItem(key) ?? widthDefault) || widthDefault));
 
 function setWidth(next: number): void {
@@ -34,7 +35,7 @@ function setWidth(next: number): void {
   localStorage.setItem(key, String(width.value));
 }
 
-/** Resizes the tree by pointer or arrow keys. */
+/** The edge between the tree and the chosen znode. It can be dragged, and moved by the arrows. */
 function TreeEdge(): JSX.Element {
   const onPointerMove = (event: PointerEvent): void => {
     const edge = event.currentTarget;

@@ -16,7 +16,7 @@ interface RowProps {
   readonly isActive: boolean;
 }
 
-/** Screen readers announce only the name. */
+/** A znode in the tree. Its name is what it says aloud, so all else in the row is hidden from screen readers. */
 export function ZnodeRow({ row, index, isChosen, isActive }: RowProps): JSX.Element {
   const { path, name, depth, place, siblings, isOpen, isNew } = row;
   const facts = factsOf(path);

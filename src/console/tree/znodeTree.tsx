@@ -13,7 +13,7 @@ import { ZnodeRow } from "./znodeRow.tsx";
 /** Rows beyond the edges, so that scrolling shows no gap. */
 const beyond = 12;
 
-/** Renders only the visible rows and the focusable one. */
+/** The tree. Only the rows on the screen are in the document, and the one that takes the keyboard. */
 export function ZnodeTree(): JSX.Element {
   const box = useRef<HTMLDivElement>(null);
   const { top, height, rowPx } = useSight(box, "[role=treeitem]", { top: 0, height: 0, rowPx: 28 });

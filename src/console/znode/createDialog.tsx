@@ -8,6 +8,7 @@ import { nameText, childPath, parentOf } from "../nameText.ts";
 import { login } from "../pageSession.ts";
 import type { Submission } from "../submission.tsx";
 
+/** Creates a child znode, and navigates to it. */
 export function CreateDialog({ parent, onClose }: { parent: string; onClose: () => void }): JSX.Element {
   const typed = useSignal("");
   const create = async (form: FormData, submission: Submission): Promise<void> => {

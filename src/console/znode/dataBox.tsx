@@ -47,6 +47,7 @@ function beginningOf(data: Uint8Array): Uint8Array {
   return data.subarray(0, end);
 }
 
+/** The data of a znode in a form that suits them, and the way to change them. */
 export function DataBox({ path, data, stat, gzip }: DataBoxProps): JSX.Element {
   const wanted = useSignal<DataForm | null>(null);
   const edit = useRef<HTMLButtonElement>(null);
@@ -128,10 +129,10 @@ export function DataBox({ path, data, stat, gzip }: DataBoxProps): JSX.Element {
   );
 }
 
-/** Larger data is formatted and rendered in separate tasks. */
+/** The text of more data is made in a task of its own, and drawn in another one. */
 const atOnceBytesMax = 200_000;
 
-/** For large data, briefly returns the previous text or null. */
+/** Returns the text of data. Of large data it is the former text, or null, for a moment. */
 function useShown(data: Uint8Array, form: DataForm): ShownData | null {
   const isLate = form !== "image" && data.length > atOnceBytesMax;
   const late = useSignal<ShownData | null>(null);

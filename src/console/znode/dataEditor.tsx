@@ -9,13 +9,15 @@ import { DataText } from "./dataText.tsx";
 import { changedText, fieldText, firstLineEnd } from "./lineEnds.ts";
 import { contentOf, showSaved } from "./shownZnode.ts";
 
+/** Data that somebody is changing. */
 interface Draft {
   readonly form: DataForm;
   readonly text: string;
   /** The data that the change began with. */
   readonly before: Uint8Array;
-  /** Its mzxid detects recreation. */
+  /** Their stat. A znode that has taken the path may have the same version, but another mzxid. */
   readonly stat: Stat;
+  /** Whether the znode holds them as gzip. */
   readonly isPacked: boolean;
   /** Outlives the editor, because a sent write does. */
   readonly submission: Submission;

@@ -5,9 +5,10 @@ import { fieldText } from "./lineEnds.ts";
 import { rasterImageOf } from "./rasterImage.ts";
 import { hasMoreLines } from "./textParts.ts";
 
+/** Ways to look at the data of a znode. */
 export type DataForm = "text" | "json" | "hex" | "image";
 
-/** A hex dump is five times the size of its data. */
+/** Hexadecimal text is five times as long as the data, so it shows so many bytes at most. */
 export const hexBytesMax = 65_536;
 const bytesPerLine = 16;
 /** A field takes some 20 µs for each line, whenever it is drawn or changed. */
@@ -15,6 +16,7 @@ const fieldLinesMax = 50_000;
 /** JSON with more lines is changed as it is written, which mostly is one line. */
 const jsonLinesMax = 5000;
 
+/** Returns the data as text, or null if they are no UTF-8. */
 function textOf(bytes: Uint8Array): string | null {
   try {
     return new TextDecoder("utf-8", { fatal: true, ignoreBOM: true }).decode(bytes);
@@ -35,6 +37,7 @@ export function formsOf(bytes: Uint8Array): DataForm[] {
   return /[\0-\x08\x0e-\x1f]/.test(text) ? ["hex", "text"] : ["text", "hex"];
 }
 
+/** Data as a reader sees them. */
 export interface ShownData {
   readonly text: string;
   /** Whether characters that nobody sees are written as escapes such as `\u202e`. */
@@ -49,6 +52,7 @@ export function shownData(bytes: Uint8Array, form: DataForm): ShownData {
   return { text, hasEscapes: text !== lines };
 }
 
+/** Returns lines of an offset, 16 bytes, and the ASCII characters among them. */
 function hexDump(bytes: Uint8Array): string {
   const lines = splitLines(bytes).map((line, i) => {
     const letters = String.fromCharCode(...line).replace(/[^ -~]/g, "·");
@@ -66,6 +70,7 @@ function hexOf(bytes: Uint8Array): string {
   return Array.from(bytes, (byte) => byte.toString(16).padStart(2, "0")).join(" ");
 }
 
+/** Returns why data cannot be changed in this form, for the reader, or null if they can. */
 export function editRefusal(bytes: Uint8Array, form: DataForm): string | null {
   if (form === "image") return "To edit an image, switch to Hex.";
   if (form === "hex") return bytes.length <= hexBytesMax ? null : "Hex editing is limited to 65.5 KB.";
@@ -76,6 +81,7 @@ export function editRefusal(bytes: Uint8Array, form: DataForm): string | null {
   return null;
 }
 
+/** Returns data as somebody can change them in a field for text, or null if `editRefusal` has a reason. */
 export function editableData(bytes: Uint8Array, form: DataForm): string | null {
   if (editRefusal(bytes, form) !== null) return null;
   if (form === "hex") return splitLines(bytes).map(hexOf).join("\n");

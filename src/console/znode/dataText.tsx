@@ -7,6 +7,7 @@ import { isLong } from "./textParts.ts";
 interface DataTextProps {
   readonly text: string;
   readonly form: DataForm;
+  /** Takes what somebody types. Without it, the text can only be read. */
   readonly onInput?: (text: string) => void;
   readonly label?: string;
 }
@@ -43,6 +44,7 @@ export function DataText({ text, form, onInput, label = "Data" }: DataTextProps)
   );
 }
 
+/** The pieces of a JSON text, each in its colour. A text that is none yet has no colours. */
 function colours(text: string): JSX.Element[] | string {
   if (!isJson(text)) return text;
   const parts: JSX.Element[] = [];

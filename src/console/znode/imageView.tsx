@@ -3,7 +3,7 @@ import type { JSX } from "preact";
 import { useEffect, useRef } from "preact/hooks";
 import { rasterImageOf } from "./rasterImage.ts";
 
-/** Draws into a canvas, so embedded content has no effect. */
+/** A picture, drawn dot by dot: whatever else the data hold has no effect. */
 export function ImageView({ data }: { readonly data: Uint8Array }): JSX.Element {
   const canvas = useRef<HTMLCanvasElement>(null);
   const isBroken = useSignal(false);

@@ -4,6 +4,7 @@ export interface JsonToken {
   readonly text: string;
 }
 
+/** Whether a text is a JSON object or list. */
 export function isJson(text: string): boolean {
   if (!/^\s*[[{]/.test(text)) return false;
   try {
@@ -14,6 +15,7 @@ export function isJson(text: string): boolean {
   }
 }
 
+/** Returns the pieces of a JSON text without the space between them. */
 export function jsonTokens(text: string): JsonToken[] {
   const tokens: JsonToken[] = [];
   for (let at = skipSpace(text, 0); at < text.length;) {
@@ -49,6 +51,7 @@ export type JsonLayout = keyof typeof layouts;
 /** Values further inside share a line: each line costs its indentation. */
 const indentMax = 100;
 
+/** Writes a JSON text with other space between its pieces. */
 export function writeJson(text: string, layout: JsonLayout): string {
   const { comma, colon, hasLines } = layouts[layout];
   let depth = 0;
@@ -89,6 +92,7 @@ function skipSpace(text: string, start: number): number {
   return at;
 }
 
+/** Returns where the piece ends that begins at a place. */
 function endOfPiece(text: string, start: number): number {
   const first = text[start];
   if (first === "," || first === ":" || first === "{" || first === "}" || first === "[" || first === "]")

@@ -1,3 +1,4 @@
+/** Returns a text as a field of a page holds it: with `\n` at the end of each line. */
 export function fieldText(text: string): string {
   return text.replaceAll("\r\n", "\n");
 }
@@ -22,6 +23,7 @@ export function changedText(before: string, field: string, newEnd: "\n" | "\r\n"
   return before.slice(0, start) + field.slice(from, to).replaceAll("\n", newEnd) + before.slice(end);
 }
 
+/** Returns how the first line of a text in UTF-8 ends. */
 export function firstLineEnd(bytes: Uint8Array): "\n" | "\r\n" {
   return bytes[bytes.indexOf(0x0a) - 1] === 0x0d ? "\r\n" : "\n";
 }

@@ -9,6 +9,7 @@ const partCount = 500;
 /** Characters that a line on the screen has, more or less. */
 const lineLength = 100;
 
+/** Guesses how many lines a part takes on the screen. */
 function linesIn(part: string): number {
   return Math.max(part.split("\n").length, Math.ceil(part.length / lineLength));
 }

@@ -9,6 +9,7 @@ import { chosenPath } from "../pageRoute.ts";
 import { keepReading } from "../followZnode.ts";
 import { zk } from "../pageSession.ts";
 
+/** Whether the znode holds gzip, and if so whether the data are what is in it, or why not. */
 export type Gzip = "none" | "unpacked" | "damaged" | "too large";
 
 interface Content {
@@ -16,6 +17,7 @@ interface Content {
   readonly gzip: Gzip;
 }
 
+/** What the server has said about the chosen znode. */
 export interface ShownZnode {
   readonly path: string;
   readonly isMissing: boolean;
@@ -44,7 +46,7 @@ export function showSaved(path: string, content: Content, stat: Stat): void {
     shownZnode.value = { ...now, ...content, stat };
 }
 
-/** Watches the znode in the URL. Returns a disposer. */
+/** Follows the address while the tree is shown. Returns a function that ends it. */
 export function followChosen(): () => void {
   return effect(() => {
     const session = zk.value;

@@ -1,7 +1,8 @@
-/** Longer text is not highlighted, and is laid out lazily. */
+/** A text with more characters or lines has one colour, and only its part on the screen is laid out. */
 const charactersMax = 50_000;
 const linesMax = 2000;
 
+/** Whether a text would hold the page if all of it was laid out. */
 export function isLong(text: string): boolean {
   return text.length > charactersMax || hasMoreLines(text, linesMax);
 }
@@ -23,7 +24,7 @@ export function partsOf(text: string, count: number): string[] {
   return [...parts, text.slice(start)];
 }
 
-/** Splits an oversized part, keeping surrogate pairs intact. */
+/** Cuts a part that has more characters than a browser lays out in a moment, but no character in halves. */
 export function shortParts(part: string): string[] {
   const parts: string[] = [];
   for (let at = 0; at < part.length;) {

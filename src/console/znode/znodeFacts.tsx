@@ -13,6 +13,7 @@ import type { AclEntry } from "../../client/browser/browserClient.ts";
 import { AclButton } from "../chores/choreButtons.tsx";
 import { permissionWords, whoWords } from "../chores/lostAccess.ts";
 
+/** The stat, ACL, quota and watches of a znode. */
 export function ZnodeFacts({ znode, stat }: { znode: ShownZnode; stat: Stat }): JSX.Element {
   const { path, acl, quota } = znode;
   return (
@@ -62,6 +63,7 @@ const tickMs = 1000;
 const now = signal(Date.now());
 setInterval(() => (now.value = Date.now()), tickMs);
 
+/** The age of a transaction, such as "3 minutes ago", and its zxid. `at` is in ms since 1970. */
 function When({ at, zxid }: { readonly at: bigint; readonly zxid: bigint }): JSX.Element {
   const date = new Date(Number(at));
   return (
@@ -133,6 +135,7 @@ function Quota({ quota: { limits, used } }: { quota: NonNullable<ShownZnode["quo
 const watchersMs = 3000;
 const waitsWords = { data: "data", children: "children", all: "data and children", below: "recursive" };
 
+/** Who watches the znode, on all members that can be asked. */
 function Watchers({ path }: { readonly path: string }): JSX.Element | null {
   const { answer, at, error, unasked } = useWatchers(path, watchersMs);
   if (answer === null) return null;
@@ -157,9 +160,10 @@ function Watchers({ path }: { readonly path: string }): JSX.Element | null {
   );
 }
 
+/** Entries that are shown at first, and with each further step. */
 const step = 100;
 
-/** Paginated: an ACL may have thousands of entries. */
+/** Who may do what with a znode. An ACL may have tens of thousands of entries. */
 function AccessList({ acl }: { readonly acl: readonly AclEntry[] }): JSX.Element {
   const shown = useSignal(step);
   const left = acl.length - shown.value;

@@ -12,6 +12,7 @@ import { DataEditor, drafts } from "./dataEditor.tsx";
 import { followChosen, shownZnode, type ShownZnode } from "./shownZnode.ts";
 import { ZnodeFacts } from "./znodeFacts.tsx";
 
+/** The chosen znode: its path, its data, and what else is known of it. */
 export function ZnodePane(): JSX.Element {
   useEffect(followChosen, []);
   const chosen = chosenPath.value;
@@ -50,6 +51,7 @@ function Body({ znode }: { readonly znode: ShownZnode }): JSX.Element {
   );
 }
 
+/** The path, each part of which leads to its znode. */
 function PathLinks({ path }: { readonly path: string }): JSX.Element {
   const parts = partsOf(path);
   return (
