@@ -125,11 +125,11 @@ export const choreScenarios: readonly Scenario[] = [
       await says(page, /Not applied: delete 21 znodes/);
       await fitsEveryReader(page, "a chore that has lost its connection");
       await atRequest(page, OpCode.multi, 0, "lost");
-      await push(page, "Go on");
+      await push(page, "Resume");
       await says(page, "Applied: create 11 znodes");
       // The source changes after its copy was written.
       await atRequest(page, OpCode.multi, 1, "held");
-      await push(page, "Go on");
+      await push(page, "Resume");
       await meanwhile(page, () => zk.set("/big/n00000", "late"));
       await says(page, "/big/n00000 was modified after the preview");
       equal(await textAt(zk, "/big/n00000"), "late");
@@ -149,7 +149,7 @@ export const choreScenarios: readonly Scenario[] = [
       };
       await preview("digest:bob:secret:cdrwa");
       await says(page, "Line 1: digest takes a hash");
-      await press(page, page.getByLabel("Also for all below it"), "Space");
+      await press(page, page.getByLabel("Apply recursively"), "Space");
       await preview("world:anyone:r\nip:127.0.0.0/8:cda");
       await says(page, "You lose write on 3 znodes");
       await says(page, /Everyone else loses create, delete, write, admin/);
@@ -162,7 +162,7 @@ export const choreScenarios: readonly Scenario[] = [
       await push(page, "Refresh preview");
       await atRequest(page, OpCode.setACL, 0, "answer lost");
       await push(page, "Change 1 ACL");
-      await push(page, "Go on");
+      await push(page, "Resume");
       await says(page, "Changed 1 ACL.");
       for (const path of ["/acl", "/acl/n00000", "/acl/n00001"]) equal((await zk.getAcl(path)).acl.length, 2);
     },

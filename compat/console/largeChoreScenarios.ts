@@ -50,7 +50,7 @@ const scenarios: readonly Scenario[] = [
         await says(page, "Stopped");
         const written = (await zk.countBelow("/wide2")) + 1;
         await says(page, `Applied: create ${written.toLocaleString("en")} znodes`);
-        await push(page, "Go on");
+        await push(page, "Resume");
         await says(page, "Copied /wide to");
         equal(await zk.countBelow("/wide2"), childrenCount);
         await visit(stage, "tree/wide2/n00000");

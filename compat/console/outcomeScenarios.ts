@@ -60,7 +60,7 @@ export const outcomeScenarios: readonly Scenario[] = [
           await says(page, "Outcome unknown");
           await zk.delete("/kept-lost", { recursive: true });
           await zk.create("/kept-lost");
-          await click(page, "Go on");
+          await click(page, "Resume");
         }
         await page.getByRole("button", { name: "Refresh preview" }).waitFor();
         equal(await zk.countBelow("/kept"), 2);
@@ -121,7 +121,7 @@ export const outcomeScenarios: readonly Scenario[] = [
       await click(page, "Move 2 znodes");
       await expectList(page, "remove a temporary admin ACL entry for ip:127.0.0.1", ["/temp2"]);
       equal(await zk.countBelow("/temp"), 1);
-      await click(page, "Go on");
+      await click(page, "Resume");
       await says(page, "Moved /temp to /temp2");
       deepStrictEqual((await zk.getAcl("/temp2")).acl, world("dr"));
     },
@@ -137,7 +137,7 @@ export const outcomeScenarios: readonly Scenario[] = [
       await click(page, "Delete");
       await says(page, "Outcome unknown");
       await zk.multi([{ delete: "/again" }, { create: "/again" }]);
-      await click(page, "Go on");
+      await click(page, "Resume");
       await says(page, "Cannot tell whether");
     },
   },
@@ -149,7 +149,7 @@ export const outcomeScenarios: readonly Scenario[] = [
       await atRequest(page, OpCode.create, 0, "held");
       await click(page, "Import");
       await meanwhile(page, () => click(page, "Stop").then(() => says(page, "Stopping…")));
-      await click(page, "Go on");
+      await click(page, "Resume");
       await says(page, "Imported the file.");
     },
   },
@@ -277,14 +277,14 @@ export const outcomeScenarios: readonly Scenario[] = [
       await click(page, "Move 2 znodes");
       await until(() => zk.exists("/found"), Boolean);
       await zk.set("/found", "modified");
-      await click(page, "Go on");
+      await click(page, "Resume");
       await says(page, "Moved /lost to /found");
       await previewCopy(stage, "Copy", "/found", "/consumed");
       await atRequest(page, OpCode.multi, 0, "answer lost");
       await click(page, "Copy 2 znodes");
       await until(() => zk.exists("/consumed"), Boolean);
       await zk.delete("/consumed", { recursive: true });
-      await click(page, "Go on");
+      await click(page, "Resume");
       await says(page, "Cannot tell whether");
       await expectList(page, "Outcome unknown: create", ["/consumed", "/consumed/n00000"]);
       equal(await zk.exists("/consumed"), null);

@@ -35,7 +35,7 @@ export function aclChore(path: string, shown: readonly AclEntry[]): Chore {
           <code>digest:bob:HASH:cdrwa</code>, or <code>auth::cdrwa</code> for your login. Permissions: create,
           delete, read, write, admin.
         </p>
-        <Tick name="below" words="Apply recursively (also for all below it)" />
+        <Tick name="below" words="Apply recursively" />
       </>
     ),
     async plan(form, work) {

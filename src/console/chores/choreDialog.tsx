@@ -40,7 +40,7 @@ interface Shown {
 }
 
 const refresh = "Refresh preview";
-const resume = "Go on";
+const resume = "Resume";
 const canResume = (error: unknown): boolean => error instanceof Halt || isUnanswered(error);
 
 const progressMs = 150;
@@ -66,7 +66,7 @@ async function apply(plan: Plan, work: Work): Promise<Shown | null> {
   } catch (error) {
     const lines = [errorLine(error), ...stateLines(steps)];
     if (canResume(error)) {
-      lines.push({ text: `“${resume}” checks which changes the server applied, and resumes.` });
+      lines.push({ text: `“${resume}” checks which changes the server applied, and continues.` });
       return { lines, plan, action: resume, isOver: true };
     }
     if (steps[0].state !== "todo" && steps.at(-1)?.state !== "done") lines.push({ text: advice });

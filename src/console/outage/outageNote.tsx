@@ -31,7 +31,7 @@ function currentStatus(): Status {
   if (own !== null && silentSince.value !== null) {
     const other = reports.value.find(({ role }) => role === "leader") ?? reports.value.at(0);
     const stale = `This server has not responded since ${clockTime(silentSince.value)}, so its data is stale.`;
-    const rest = other === undefined ? "" : ` Member ${other.id} answers, and is ${other.role}.`;
+    const rest = other === undefined ? "" : ` Member ${other.id} is reachable (${other.role}).`;
     const search = other?.search === undefined ? "" : ` ${describeServer(other).text}`;
     return { tone: "bad", title: "No connection.", text: `${stale}${rest}${search}` };
   }
