@@ -3,6 +3,7 @@ import { createFolder, parentOf } from "./lostAnswers.ts";
 import { checkOptions } from "../core/optionKinds.ts";
 import { checkRecipe, recipeAcl, type AclOptions } from "./recipeCall.ts";
 import { requestKinds, type RequestOptions } from "./requestOptions.ts";
+import { retryThrottled, withRetries } from "./retryingClient.ts";
 import { unless } from "./unless.ts";
 import { writeOnce } from "./writeOnce.ts";
 import type { ZooKeeper } from "./zooKeeper.ts";
@@ -25,8 +26,10 @@ export function barrier(zk: ZooKeeper, path: string, barrierOptions: AclOptions 
   // A write that is just repeated could undo what another one has done meanwhile.
   const receipts = parentOf(path);
   /** Resolves with the czxid of the barrier that is up. The server of this session may be behind. */
-  const present = async (signal: AbortSignal | undefined): Promise<bigint | undefined> =>
-    (await Promise.all([zk.sync({ signal }), zk.exists(path, { signal })]))[1]?.czxid;
+  const present = async (signal: AbortSignal | undefined): Promise<bigint | undefined> => {
+    const send = () => Promise.all([zk.sync({ signal }), zk.exists(path, { signal })]);
+    return (await retryThrottled(zk, send, signal))[1]?.czxid;
+  };
   return {
     async raise(options = {}) {
       checkOptions("raise", options, requestKinds);
@@ -46,7 +49,12 @@ export function barrier(zk: ZooKeeper, path: string, barrierOptions: AclOptions 
       checkOptions("wait", options, requestKinds);
       const czxid = await present(options.signal);
       if (czxid === undefined) return;
-      await until(zk, [path], options.signal, async () => (await zk.exists(path, options))?.czxid !== czxid);
+      await until(
+        zk,
+        [path],
+        options.signal,
+        async () => (await withRetries(zk).exists(path, options))?.czxid !== czxid,
+      );
     },
   };
 }

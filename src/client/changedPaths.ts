@@ -1,4 +1,5 @@
 import { onAbort } from "./onAbort.ts";
+import { RetryingWatch, withRetries } from "./retryingClient.ts";
 import type { Watch } from "./watchReader.ts";
 import type { ZooKeeper } from "./zooKeeper.ts";
 
@@ -14,7 +15,7 @@ export class ChangedPaths {
   #wake = (): void => {};
 
   constructor(zk: ZooKeeper, paths: readonly string[], recursive: boolean) {
-    this.#watches = paths.map((path) => zk.watch(path, { recursive }));
+    this.#watches = paths.map((path) => new RetryingWatch(zk, path, { recursive }));
     for (const watch of this.#watches) this.#collect(zk, watch).catch((error: unknown) => this.stop(error));
   }
 
@@ -77,5 +78,5 @@ export async function until<T>(
 
 /** Resolves when a znode does not exist. */
 export async function untilGone(zk: ZooKeeper, path: string, signal: AbortSignal | undefined): Promise<void> {
-  await until(zk, [path], signal, async () => (await zk.exists(path, { signal })) === null);
+  await until(zk, [path], signal, async () => (await withRetries(zk).exists(path, { signal })) === null);
 }

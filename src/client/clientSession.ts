@@ -454,5 +454,7 @@ function lossOf({ path, bytes, isSuspect }: AnyCall): ConnectionLossError {
     : `the connection was lost at a request of ${bytes} bytes; servers take no more than jute.maxbuffer, ` +
       `which is ${requestBytesUsual} unless they are told otherwise`;
   if (!isSuspect && bytes <= requestBytesUsual) return new ConnectionLossError(path);
-  return new ConnectionLossError(path, path === "" ? why : `${path}: ${why}`);
+  const error = new ConnectionLossError(path, path === "" ? why : `${path}: ${why}`);
+  // `keepSession` does not retry an oversized request.
+  return Object.assign(error, { isOversized: bytes > requestBytesUsual });
 }

@@ -4,6 +4,7 @@ import { checkOptions, shown } from "../core/optionKinds.ts";
 import { QueuePlace } from "./queuePlace.ts";
 import { checkRecipe, recipeAcl, type AclOptions } from "./recipeCall.ts";
 import { requestKinds, type RequestOptions } from "./requestOptions.ts";
+import { retryThrottled } from "./retryingClient.ts";
 import { unless } from "./unless.ts";
 import { writeOnce } from "./writeOnce.ts";
 import type { ZooKeeper } from "./zooKeeper.ts";
@@ -61,8 +62,9 @@ async function read(
   path: string,
   signal: AbortSignal | undefined,
 ): Promise<{ value: bigint; version: number } | null> {
-  const asked = [zk.sync({ signal }), zk.get(path, { signal }).catch(unless(NoNodeError, null))] as const;
-  const [, found] = await Promise.all(asked);
+  const send = () =>
+    Promise.all([zk.sync({ signal }), zk.get(path, { signal }).catch(unless(NoNodeError, null))]);
+  const [, found] = await retryThrottled(zk, send, signal);
   if (found === null) return null;
   const { data, stat } = found;
   if (data.length !== 0 && data.length !== 8)

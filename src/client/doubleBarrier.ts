@@ -7,6 +7,7 @@ import { checkOptions, signal as signalKind, type OptionKinds } from "../core/op
 import { checkRecipe, count, recipeAcl, type AclOptions } from "./recipeCall.ts";
 import { requestKinds, type RequestOptions } from "./requestOptions.ts";
 import { Retries } from "./retries.ts";
+import { retryThrottled } from "./retryingClient.ts";
 import type { ZooKeeper } from "./zooKeeper.ts";
 import { NodeExistsError, NoNodeError } from "./zooKeeperErrors.ts";
 
@@ -88,10 +89,14 @@ async function readState(
   const readZxid = async (): Promise<bigint> =>
     (await zk.exists(childOf(folder, ready), { signal }))?.mzxid ?? 0n;
   for (;;) {
-    const [readyZxid, names] = await Promise.all([readZxid(), namesIn(zk, folder, signal)]);
+    const [readyZxid, names] = await retryThrottled(
+      zk,
+      () => Promise.all([readZxid(), namesIn(zk, folder, signal)]),
+      signal,
+    );
     const paths = names.filter((name) => name !== ready).map((name) => childOf(folder, name));
-    const reads = paths.map((path) => zk.exists(path, { signal }));
-    const [stats, laterZxid] = await Promise.all([Promise.all(reads), readZxid()]);
+    const readStats = () => Promise.all(paths.map((path) => zk.exists(path, { signal })));
+    const [stats, laterZxid] = await retryThrottled(zk, () => Promise.all([readStats(), readZxid()]), signal);
     // Otherwise a member has joined that the list may lack.
     if (laterZxid !== readyZxid) continue;
     const [inside, waiting]: string[][] = [[], []];

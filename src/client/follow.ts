@@ -5,6 +5,7 @@ import { onAbort } from "./onAbort.ts";
 import { checkOptions, signal, type OptionKinds } from "../core/optionKinds.ts";
 import { placesIn } from "./queuePlace.ts";
 import type { RequestOptions } from "./requestOptions.ts";
+import { RetryingWatch, withRetries } from "./retryingClient.ts";
 import { unless } from "./unless.ts";
 import { sessionOf, type ZooKeeper } from "./zooKeeper.ts";
 import { NoNodeError } from "./zooKeeperErrors.ts";
@@ -74,7 +75,7 @@ export function revisionOf(stat: Stat | undefined): string | undefined {
 }
 
 async function read(zk: ZooKeeper, path: string, options: RequestOptions): Promise<Found | null> {
-  const found = await zk.get(path, options).catch(unless(NoNodeError, null));
+  const found = await withRetries(zk).get(path, options).catch(unless(NoNodeError, null));
   return found === null ? null : { path, ...found };
 }
 
@@ -89,7 +90,7 @@ async function* changesOf(
   signals: readonly (AbortSignal | undefined)[],
 ): AsyncGenerator<Found | null, void, undefined> {
   if (signals.some((each) => each?.aborted === true)) return;
-  const watch = zk.watch(path);
+  const watch = new RetryingWatch(zk, path);
   const controller = new AbortController();
   const stop = (): void => {
     controller.abort();

@@ -1,8 +1,10 @@
 import { LockLostError, outageListeners } from "./lockLoss.ts";
+import { errorText } from "../core/thrown.ts";
 import { again } from "./lostAnswers.ts";
-import { getWatchError, type Watch } from "./watchReader.ts";
+import { RetryingWatch, retryThrottled } from "./retryingClient.ts";
+import type { Watch } from "./watchReader.ts";
 import { sessionOf, type ZooKeeper } from "./zooKeeper.ts";
-import { ConnectionLossError } from "./zooKeeperErrors.ts";
+import { ConnectionLossError, SessionExpiredError } from "./zooKeeperErrors.ts";
 
 /** A lock that this session holds. A lease, a term as leader and a place in a group are held alike. */
 export interface HeldLock {
@@ -45,13 +47,13 @@ export async function holdPlace(
   try {
     for (;;) {
       const path = await place.reach(signal);
-      const watch = zk.watch(path);
+      const watch = new RetryingWatch(zk, path);
       const token = await confirmOwnership(zk, path, signal).catch(async (error: unknown) => {
         await watch.return();
         throw error;
       });
       // Without the watch, which ZooKeeper 3.5 rejects, a deleted lock node would go unnoticed.
-      const watchError = getWatchError(watch);
+      const watchError = watch.error;
       if (watchError !== undefined && !(watchError instanceof ConnectionLossError)) throw watchError;
       if (token !== null) return hold(zk, place, { what, path, token, watch });
       await watch.return();
@@ -72,8 +74,9 @@ async function confirmOwnership(
   const session = sessionOf(zk);
   for (;;) {
     // A partitioned server does not know that the session has expired.
-    const synced = session.proof.isFresh ? null : zk.sync({ signal });
-    const [stat] = await Promise.all([zk.exists(path, { signal }), synced]);
+    const send = () =>
+      Promise.all([session.proof.isFresh ? null : zk.sync({ signal }), zk.exists(path, { signal })]);
+    const [, stat] = await retryThrottled(zk, send, signal);
     // The read may have waited out an outage.
     if (session.proof.isUsable && !session.hasEnded)
       return stat?.ephemeralOwner === session.id ? stat.czxid : null;
@@ -121,7 +124,8 @@ function hold(zk: ZooKeeper, place: Place, { what, path, token, watch }: Holding
       else if (type === "missed") await verify();
   };
   const handleWatchError = (error: unknown): void => {
-    if (error instanceof ConnectionLossError) lose("its znode cannot be watched", true);
+    if (!(error instanceof SessionExpiredError))
+      lose(`its znode cannot be watched (${errorText(error)})`, true);
   };
   cancels.push(
     session.onState((state) => {

@@ -136,6 +136,10 @@ function isCausedBy(error: unknown, ...classes: (new () => Error)[]): boolean {
 }
 
 function isRecoverable(error: unknown): boolean {
+  const thrown = asError(error);
+  // If a block and its `await using` disposer both fail, the block's error is in a SuppressedError.
+  if ("suppressed" in thrown) return isRecoverable(thrown.suppressed);
+  if ("isOversized" in thrown && thrown.isOversized === true) return false;
   return isCausedBy(error, ...retryableErrors, NotReadOnlyError, SessionExpiredError, LockLostError);
 }
 
@@ -173,9 +177,16 @@ async function keep(
   onReady: (ready: ReadySession) => void,
 ): Promise<void> {
   const backoff = new Backoff();
+  let lastTimeout: unknown;
+  const convertTimeout = (error: unknown): never => {
+    // The same error twice comes from a signal that all attempts share, so no later attempt can succeed.
+    if (asError(error).name !== "TimeoutError" || error === lastTimeout) throw error;
+    lastTimeout = error;
+    throw new ConnectionLossError("", "the connection attempt timed out");
+  };
   for (let hasConnected = false; !closing.aborted;)
     try {
-      const zk = await open(closing);
+      const zk = await Promise.resolve(open(closing)).catch(convertTimeout);
       hasConnected = true;
       backoff.start(sessionOf(zk).world);
       return await use(zk, options, closing, onReady);
@@ -208,7 +219,7 @@ async function use(
     };
   });
   replaced.catch(() => {});
-  // Even if the session survives, only a new `setup` restores the locks and group memberships that it lost.
+  // Even if the session survives, only a new `setup` restores the locks, memberships and caches that it lost.
   outageListeners.set(zk, ({ message }) => replace(message));
   const ready = { zk, ended: ended.signal, replace };
   const run = async (): Promise<void> => {

@@ -3,6 +3,7 @@ import { requestBytesUsual } from "./call.ts";
 import { bytesOf, type Data } from "./createForm.ts";
 import type { CreateOptions } from "./requestOptions.ts";
 import { Retries } from "./retries.ts";
+import { withRetries } from "./retryingClient.ts";
 import { unless } from "./unless.ts";
 import type { ZooKeeper } from "./zooKeeper.ts";
 import { NoAuthError, NodeExistsError, NoNodeError } from "./zooKeeperErrors.ts";
@@ -61,11 +62,12 @@ export async function createFolder(
     // NoNode: a container above it was just deleted, and the caller retries.
     if (error instanceof NodeExistsError || error instanceof NoNodeError) return;
     // The server checks the parent's ACL before it checks whether the znode exists.
-    if (!(error instanceof NoAuthError) || (await zk.exists(path, { signal })) === null) throw error;
+    if (!(error instanceof NoAuthError) || (await withRetries(zk).exists(path, { signal })) === null)
+      throw error;
   }
 }
 
 /** Resolves with the names of the children, or with none if the folder is missing. */
 export function namesIn(zk: ZooKeeper, folder: string, signal: AbortSignal | undefined): Promise<string[]> {
-  return zk.children(folder, { signal }).catch(unless<string[]>(NoNodeError, []));
+  return withRetries(zk).children(folder, { signal }).catch(unless<string[]>(NoNodeError, []));
 }

@@ -5,6 +5,7 @@ import { again, childOf, createFolder, parentOf, remove, triesFor } from "./lost
 import type { MultiOp } from "./multiForm.ts";
 import { cleanUpAfterReconnect } from "./restoredZnodes.ts";
 import { Retries } from "./retries.ts";
+import { withRetries } from "./retryingClient.ts";
 import { unless } from "./unless.ts";
 import type { ZooKeeper } from "./zooKeeper.ts";
 import {
@@ -19,9 +20,8 @@ import {
 interface Ownership {
   /** The czxids of the znodes that are in use. Several callers in a session may want the same name. */
   readonly czxids: Set<bigint>;
-  /** The result of `patternOf` for each znode that the session has owned. */
-  readonly patterns: Set<string>;
-  czxidMax: bigint;
+  /** The highest czxid that a recipe has owned, for each result of `patternOf`. */
+  readonly maxCzxids: Map<string, bigint>;
 }
 
 const owned = new WeakMap<ZooKeeper, Ownership>();
@@ -48,7 +48,7 @@ export class NamedPlace {
     this.#acl = acl;
     this.#zk = zk;
     this.path = path;
-    this.#owned = owned.get(zk) ?? { czxids: new Set(), patterns: new Set(), czxidMax: 0n };
+    this.#owned = owned.get(zk) ?? { czxids: new Set(), maxCzxids: new Map() };
     owned.set(zk, this.#owned);
     cleanUpAfterReconnect(zk, NamedPlace.#deleteReleased);
   }
@@ -58,10 +58,12 @@ export class NamedPlace {
     zk: ZooKeeper,
     ephemerals: Promise<readonly string[]>,
   ): Promise<void> {
-    // A newer znode belongs to a create whose reply was lost.
-    const { czxids, patterns, czxidMax = 0n } = owned.get(zk) ?? {};
+    // A newer znode belongs to a create whose reply was lost, or to the application.
+    const czxids = owned.get(zk)?.czxids;
+    const maxCzxids = new Map(owned.get(zk)?.maxCzxids);
     for (const path of await ephemerals) {
-      if (patterns?.has(patternOf(zk, path)) !== true) continue;
+      const czxidMax = maxCzxids.get(patternOf(zk, path));
+      if (czxidMax === undefined) continue;
       const stat = await again(zk, () => zk.exists(path));
       if (stat === null || stat.czxid > czxidMax || czxids?.has(stat.czxid) === true) continue;
       const restored = new NamedPlace(zk, path, undefined);
@@ -82,7 +84,7 @@ export class NamedPlace {
       const wasUncertain = this.#isUncertain;
       this.#isUncertain = true;
       try {
-        await this.#zk.multi(ops, { signal });
+        await withRetries(this.#zk).multi(ops, { signal });
         return await this.#isOwn(signal);
       } catch (error) {
         if (error instanceof ConnectionLossError && --tries > 0) continue;
@@ -135,7 +137,7 @@ export class NamedPlace {
 
   /** Looks whose the znode is. This place takes one of its session that belongs to no other place. */
   async #isOwn(signal: AbortSignal | undefined): Promise<boolean> {
-    const stat = await this.#zk.exists(this.path, { signal });
+    const stat = await withRetries(this.#zk).exists(this.path, { signal });
     this.#own(null);
     if (stat?.ephemeralOwner === this.#zk.session.id && !this.#owned.czxids.has(stat.czxid))
       this.#own(stat.czxid);
@@ -146,8 +148,8 @@ export class NamedPlace {
     if (this.#czxid !== null) this.#owned.czxids.delete(this.#czxid);
     if (czxid !== null) {
       this.#owned.czxids.add(czxid);
-      this.#owned.patterns.add(patternOf(this.#zk, this.path));
-      if (czxid > this.#owned.czxidMax) this.#owned.czxidMax = czxid;
+      const pattern = patternOf(this.#zk, this.path);
+      if (czxid > (this.#owned.maxCzxids.get(pattern) ?? 0n)) this.#owned.maxCzxids.set(pattern, czxid);
     }
     this.#czxid = czxid;
     this.#isUncertain = false;

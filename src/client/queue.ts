@@ -12,6 +12,7 @@ import { packItem, unpackItem } from "./queueItemForm.ts";
 import { QueuePlace } from "./queuePlace.ts";
 import { checkRecipe, recipeAcl, type AclOptions } from "./recipeCall.ts";
 import { requestKinds, type RequestOptions } from "./requestOptions.ts";
+import { withRetries } from "./retryingClient.ts";
 import { unless } from "./unless.ts";
 import { writeOnce } from "./writeOnce.ts";
 import { sessionOf, type ZooKeeper } from "./zooKeeper.ts";
@@ -153,7 +154,9 @@ class Taker {
   async #skipTaken(signal: AbortSignal | undefined): Promise<void> {
     for (let count = 4; this.#names.length > 0; count = Math.min(2 * count, probesMax)) {
       const names = this.#names.slice(-count);
-      const asked = names.map((name) => this.#zk.exists(childOf(this.#folder, name), { signal }));
+      const asked = names.map((name) =>
+        withRetries(this.#zk).exists(childOf(this.#folder, name), { signal }),
+      );
       const [stats, locked] = await Promise.all([Promise.all(asked), this.#locked(signal)]);
       const free = names.filter((name, i) => stats[i] !== null && !locked.has(name));
       this.#names.splice(-count, count, ...free);
@@ -169,7 +172,7 @@ class Taker {
     let messages: Uint8Array[] = [];
     const reach = async (): Promise<string> => {
       if (!(await place.enter("", signal, path))) throw new NoNodeError(path);
-      messages = unpackItem((await zk.get(path, { signal })).data);
+      messages = unpackItem((await withRetries(zk).get(path, { signal })).data);
       return place.path;
     };
     let isDone = false;
@@ -197,8 +200,9 @@ class Taker {
       given.signal?.throwIfAborted();
       isDone = true;
       const removed = held.release().then(() => left);
-      if ((await abortable(removed, given.signal)) !== true)
-        throw new LockLostError(`the item ${path} is not done: its lock was gone before`);
+      if ((await abortable(removed, given.signal)) === true) return;
+      if (sessionOf(zk).hasEnded) throw (await zk.closed).error;
+      throw new LockLostError(`the item ${path} is not done: its lock was gone before`);
     };
     const [data = new Uint8Array(0)] = messages;
     return Object.assign(held, { data, messages, done });

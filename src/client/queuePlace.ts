@@ -4,6 +4,7 @@ import type { Data } from "./createForm.ts";
 import { again, childOf, createFolder, namesIn, newMark, remove, triesFor } from "./lostAnswers.ts";
 import type { AclOptions } from "./recipeCall.ts";
 import { cleanUpAfterReconnect } from "./restoredZnodes.ts";
+import { withRetries } from "./retryingClient.ts";
 import type { ZooKeeper } from "./zooKeeper.ts";
 import { ConnectionLossError, NoNodeError, SessionExpiredError } from "./zooKeeperErrors.ts";
 
@@ -124,7 +125,11 @@ export class QueuePlace {
       const wasUncertain = this.#isUncertain;
       this.#isUncertain = true;
       try {
-        const created = await this.#zk.create(path, data, { mode: "ephemeral-sequential", acl, signal });
+        const created = await withRetries(this.#zk).create(path, data, {
+          mode: "ephemeral-sequential",
+          acl,
+          signal,
+        });
         this.#name = created.slice(created.lastIndexOf("/") + 1);
         this.#isUncertain = wasUncertain;
         return;

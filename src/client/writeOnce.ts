@@ -4,10 +4,10 @@ import { multiOps, type MultiOp, type MultiResult } from "./multiForm.ts";
 import { signal as signalKind, text, type OptionKinds } from "../core/optionKinds.ts";
 import { checkRecipe, recipeAcl, type AclOptions } from "./recipeCall.ts";
 import type { RequestOptions } from "./requestOptions.ts";
-import { Retries } from "./retries.ts";
+import { withRetries } from "./retryingClient.ts";
 import { unless } from "./unless.ts";
 import type { ZooKeeper } from "./zooKeeper.ts";
-import { ConnectionLossError, NoNodeError, ThrottledOpError } from "./zooKeeperErrors.ts";
+import { ConnectionLossError, NoNodeError } from "./zooKeeperErrors.ts";
 
 /** `acl` applies to the receipt and its parents. A `create` operation has its own `acl`. */
 export interface WriteOnceOptions extends RequestOptions, AclOptions {
@@ -36,18 +36,13 @@ export async function writeOnce(
   const receipt = childOf(receipts, `${newMark(zk)}-receipt`);
   // A repeated write has the data of the call, even if the caller uses its arrays again.
   const all: MultiOp[] = [...ops.map(copyOf), { create: receipt, mode: "ephemeral", acl }];
-  const retries = new Retries(zk);
   let mayExist = false;
   try {
     for (let tries = triesFor(ops.map((op) => (("data" in op) ? (op.data ?? "") : ""))); ;) {
       try {
         mayExist = true;
-        return (await zk.multi(all, { signal })).slice(0, -1);
+        return (await withRetries(zk).multi(all, { signal })).slice(0, -1);
       } catch (error) {
-        if (error instanceof ThrottledOpError) {
-          await retries.wait(error, signal);
-          continue;
-        }
         if (error instanceof ConnectionLossError) {
           // This is a write, too, so the servers do it after the one in question.
           const found = await again(zk, () => zk.set(receipt, "", { signal }), signal).catch(

@@ -1,13 +1,16 @@
 import type { Stat } from "../../protocol/records/client.ts";
 import { ChangedPaths } from "./changedPaths.ts";
 import { revisionOf, type Found } from "./follow.ts";
+import { outageListeners } from "./lockLoss.ts";
 import { childOf, parentOf } from "./lostAnswers.ts";
 import { signal as signalKind, type OptionKinds } from "../core/optionKinds.ts";
+import { errorText } from "../core/thrown.ts";
 import { callback, checkRecipe } from "./recipeCall.ts";
+import { withRetries } from "./retryingClient.ts";
 import { tell } from "./sessionEvents.ts";
 import { unless } from "./unless.ts";
 import { sessionOf, type ZooKeeper } from "./zooKeeper.ts";
-import { ConnectionLossError, NoAuthError, NoNodeError } from "./zooKeeperErrors.ts";
+import { ConnectionLossError, NoAuthError, NoNodeError, SessionExpiredError } from "./zooKeeperErrors.ts";
 
 /** What has become of a znode. For `deleted`, data and stat are the last ones that the cache had. */
 export interface CacheChange extends Found {
@@ -79,7 +82,10 @@ async function openCache(
   };
   const stopped = follow().catch((error: unknown) => {
     changed.stop();
-    if (!signal.aborted) losing.abort(error);
+    if (signal.aborted) return;
+    losing.abort(error);
+    if (error instanceof SessionExpiredError || sessionOf(zk).hasEnded) return;
+    outageListeners.get(zk)?.(new Error(`the cache of ${path} has stopped: ${errorText(error)}`));
   });
   const close = (): Promise<void> => {
     closing.abort();
@@ -107,7 +113,9 @@ class Copy {
   async read(paths: Iterable<string>, signal: AbortSignal | undefined): Promise<void> {
     const isChild = (path: string): boolean => path !== this.#root && parentOf(path) === this.#root;
     for (const batch of batchesOf([...paths].filter((path) => this.#isDeep || isChild(path)))) {
-      const asked = batch.map((path) => this.#zk.get(path, { signal }).catch(this.#missing(path)));
+      const asked = batch.map((path) =>
+        withRetries(this.#zk).get(path, { signal }).catch(this.#missing(path)),
+      );
       (await Promise.all(asked)).forEach((found, i) =>
         this.#note(batch[i], found && { path: batch[i], ...found }),
       );
@@ -142,8 +150,8 @@ class Copy {
     path: string,
     signal: AbortSignal | undefined,
   ): Promise<{ children: string[]; stat: Stat } | null> {
-    if (this.#isDeep || path === this.#root) return this.#zk.childrenAndStat(path, { signal });
-    const stat = await this.#zk.exists(path, { signal });
+    if (this.#isDeep || path === this.#root) return withRetries(this.#zk).childrenAndStat(path, { signal });
+    const stat = await withRetries(this.#zk).exists(path, { signal });
     return stat && { children: [], stat };
   }
 

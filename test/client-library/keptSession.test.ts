@@ -161,6 +161,14 @@ describe("the life of sessions of the client library", () => {
     expect([fault.hits.length, held.lost.aborted]).to.deep.equal([1, false]);
   });
 
+  it("rejects a task with an oversized write and keeps the session", async () => {
+    await using kept = keepSession(open, { onError: () => {} });
+    const first = await kept.session();
+    const error = await rejection(kept.run((zk) => queue(zk, "/jobs").put(new Uint8Array(1_200_000))));
+    expect(error.message).to.include("jute.maxbuffer");
+    expect(await kept.session()).to.equal(first);
+  });
+
   it("retries a throttled put", async () => {
     await using zk = await open();
     await server.fault({ do: "error", code: "ThrottledOp", on: { op: "multi" } });

@@ -2,6 +2,7 @@ import "../../src/core/disposeSymbol.ts";
 import { expect } from "chai";
 import {
   ConnectionLossError,
+  NoAuthError,
   SessionExpiredError,
   ThrottledOpError,
   type HeldLock,
@@ -9,6 +10,7 @@ import {
 } from "../../src/client/clientNames.ts";
 import { connectWith } from "../../src/client/connectWith.ts";
 import * as recipes from "../../src/client/recipes.ts";
+import { sessionOf } from "../../src/client/zooKeeper.ts";
 import { SeededRandom } from "../simulation/random.ts";
 import { SimulatedDisk } from "../simulation/simulatedDisk.ts";
 import { rejection } from "./rejection.ts";
@@ -26,6 +28,10 @@ describe("the client library in a long outage", () => {
   const connectOther = (): Promise<ZooKeeper> => new ClientMachine(ensemble, random).connect();
   const sleep = (ms: number): Promise<void> => ensemble.time.sleep(ms);
   const emptyDisks = (): SimulatedDisk[] => ensemble.backUp().map(() => new SimulatedDisk());
+  const expire = (zk: ZooKeeper): Promise<unknown> => {
+    machine.cutOff(outageMs);
+    return zk.closed;
+  };
 
   /** Defines a test that must finish within 20 session timeouts of virtual time. */
   function scenario(title: string, body: () => Promise<void>): void {
@@ -187,6 +193,144 @@ describe("the client library in a long outage", () => {
     expect(requests).to.be.below(12);
     expect(errors[0]).to.be.instanceOf(ThrottledOpError);
   });
+
+  scenario("keepSession reruns a task whose disposer also fails", async () => {
+    await using kept = keepSession(() => machine.connect(), { onError: () => {} });
+    let attempts = 0;
+    await kept.run(async (zk) => {
+      await using round = await doubleBarrier(zk, "/round", { members: 1 });
+      if (++attempts === 1) await expire(zk);
+      round.lost.throwIfAborted();
+    });
+    expect(attempts).to.equal(2);
+  });
+
+  scenario("keepSession retries a connect that times out, unless all attempts share the signal", async () => {
+    const timedOut = (): AbortSignal => AbortSignal.abort(new DOMException("timed out", "TimeoutError"));
+    const [signals, shared] = [[timedOut()], timedOut()];
+    // The first session provides the virtual timers for the backoff.
+    const start = async (nextSignal: () => AbortSignal | undefined): Promise<recipes.KeptSession> => {
+      let attempts = 0;
+      const open = () =>
+        connectWith(machine, "a:1", {
+          sessionTimeoutMs,
+          signal: (attempts++ > 0 && nextSignal()) || new AbortController().signal,
+        });
+      const kept = keepSession(open, { onError: () => {} });
+      await expire(await kept.session());
+      return kept;
+    };
+    await using kept = await start(() => signals.pop());
+    await kept.session();
+    expect(signals).to.deep.equal([]);
+    expect(await rejection((await start(() => shared)).closed)).to.equal(shared.reason);
+  });
+
+  scenario("keepSession reports a cache that stops, and reruns setup", async () => {
+    const errors: unknown[] = [];
+    let cache: recipes.ZnodeCache | undefined;
+    await using kept = keepSession(() => machine.connect(), {
+      setup: async (zk) => (cache = await recipes.cacheTree(zk, "/config")),
+      onError: (error) => errors.push(error),
+    });
+    const zk = await kept.session();
+    zk.get = (path) => Promise.reject(new NoAuthError(path));
+    await zk.create("/config");
+    await sleep(sessionTimeoutMs);
+    expect(String(errors[0])).to.include("the cache of /config has stopped");
+    expect(cache?.znodes.has("/config")).to.equal(true);
+  });
+
+  scenario("loses a lock whose znode can no longer be read", async () => {
+    const zk = await machine.connect();
+    const { lost } = await lock(zk, "/lock");
+    zk.exists = (path) => Promise.reject(new NoAuthError(path));
+    machine.cutOff(0);
+    await (await connectOther()).create("/a");
+    await sleep(sessionTimeoutMs);
+    expect(String(lost.reason)).to.include("cannot be watched");
+  });
+
+  scenario("keeps an ephemeral znode that the application created at a released path", async () => {
+    const zk = await machine.connect();
+    await (await joinGroup(zk, "/group", { id: "a" })).release();
+    await zk.create("/group/a", "", { mode: "ephemeral", parents: true });
+    await joinGroup(zk, "/other");
+    machine.cutOff(0);
+    await sleep(sessionTimeoutMs);
+    expect(await zk.ephemerals()).to.include("/group/a");
+  });
+
+  /** Each workload waits for `other` where it can, so that it depends on its watches. */
+  const workloads: Record<string, (zk: ZooKeeper, other: ZooKeeper, path: string) => Promise<unknown>> = {
+    ...Object.fromEntries(
+      Object.entries<(zk: ZooKeeper, path: string) => Promise<HeldLock>>({
+        lock,
+        writeLock: recipes.writeLock,
+        semaphore: (zk, path) => semaphore(zk, path, { leases: 1 }),
+        joinGroup: (zk, path) => joinGroup(zk, path, { id: "a" }),
+        leaderLatch: async (zk, path) => (await recipes.leaderLatch(zk, path).next()).value as HeldLock,
+      }).map(([name, take]) => [
+        name,
+        async (zk: ZooKeeper, other: ZooKeeper, path: string) => {
+          const first = await take(other, path);
+          const [held] = await Promise.all([take(zk, path), sleep(30).then(() => first.release())]);
+          await other.delete(held.path);
+          while (!held.lost.aborted) await sleep(10);
+          await held.release();
+        },
+      ]),
+    ),
+    async queue(zk, other, path) {
+      const jobs = queue(zk, path);
+      const [job] = await Promise.all([jobs.take(), sleep(30).then(() => jobs.put("job"))]);
+      await job.done();
+      await other.sync();
+      expect(await other.children(path)).to.deep.equal([]);
+    },
+    async counter(zk, _, path) {
+      const counter = recipes.counter(zk, path);
+      expect([await counter.add(), await counter.get()]).to.deep.equal([1n, 1n]);
+    },
+    async barrier(zk, _, path) {
+      const barrier = recipes.barrier(zk, path);
+      await barrier.raise();
+      await Promise.all([barrier.wait(), sleep(30).then(() => barrier.lift())]);
+    },
+    doubleBarrier: (zk, other, path) =>
+      Promise.all([zk, other].map(async (each) => (await doubleBarrier(each, path, { members: 2 })).leave())),
+    async caches(zk, other, path) {
+      await other.create(`${path}/a`, "", { parents: true });
+      await using children = await recipes.cacheChildren(zk, path);
+      await using tree = await recipes.cacheTree(zk, path);
+      await other.create(`${path}/b`);
+      while (!children.znodes.has(`${path}/b`) || !tree.znodes.has(`${path}/b`)) await sleep(10);
+    },
+    async follow(zk, other, path) {
+      for await (const found of follow(zk, path))
+        if (found === null) await other.create(path);
+        else break;
+    },
+    async followLeader(zk, other, path) {
+      for await (const found of recipes.followLeader(zk, path))
+        if (found === null) await recipes.elect(other, path);
+        else break;
+    },
+  };
+  for (const [name, workload] of Object.entries(workloads))
+    scenario(`${name} completes with each request throttled in turn`, async () => {
+      const [zk, other] = [await machine.connect(), await connectOther()];
+      const session = sessionOf(zk);
+      const send = session.send.bind(session);
+      let remaining = 0;
+      session.send = (call) => (remaining-- === 0 ? call.fail(new ThrottledOpError(call.path)) : send(call));
+      let index = 0;
+      for (; remaining <= 0; index++) {
+        remaining = index;
+        await workload(zk, other, `/run-${index}`);
+      }
+      expect(index).to.be.above(3);
+    });
 
   scenario("keepSession cancels the backoff of a task when it is closed", async () => {
     const kept = keepSession(() => machine.connect(), { onError: () => void kept.close() });

@@ -230,6 +230,7 @@ describe("the recipes of the client library", () => {
     await server.expire(each.session.id);
     const next = await Promise.any(waiting.filter((_, i) => takers[i] !== each));
     expect(textOf(next.item.data)).to.equal("from a shell");
+    await each.closed;
     expect(await rejection(item.done())).to.be.instanceOf(client.SessionExpiredError);
     ending.abort();
     await hasChildren("/jobs-locks/takers", 0);
