@@ -8,11 +8,11 @@ import { findChromium, openChromium } from "./chromium.ts";
 import { ConsoleServer } from "./consoleServer.ts";
 import type { Scenario, Stage } from "./scenario.ts";
 
-/** Each file `…Scenarios.ts` of this folder exports a list of them. */
-async function findScenarios(): Promise<Scenario[]> {
+/** Each file `…Scenarios.ts` of this folder exports a list of them. Returns one list for each file. */
+async function findScenarios(): Promise<Scenario[][]> {
   const names = readdirSync(new URL(".", import.meta.url)).filter((name) => name.endsWith("Scenarios.ts"));
   const files: Record<string, Scenario[]>[] = await Promise.all(names.map((name) => import(`./${name}`)));
-  return files.flatMap((file) => Object.values(file).flat());
+  return files.map((file) => Object.values(file).flat());
 }
 
 /** Plays a scenario in a page of its own. Returns what went wrong, or null. */
@@ -47,22 +47,26 @@ async function main(words: readonly string[]): Promise<void> {
     return;
   }
   const browser = await openChromium(program);
-  const server = await ConsoleServer.create();
-  const zk = await server.connect();
+  const isChosen = ({ title, isLong }: Scenario): boolean =>
+    words.every((word) => title.includes(word)) && (isLong !== true || process.env["LARGE"] === "1");
   let passed = 0;
   let failed = 0;
-  for (const scenario of await findScenarios()) {
-    if (!words.every((word) => scenario.title.includes(word))) continue;
-    if (scenario.isLong === true && process.env["LARGE"] !== "1") continue;
-    const start = Date.now();
-    const fault = await play(scenario, browser, { server, zk });
-    const line = `${scenario.title} (${Date.now() - start} ms)`;
-    process.stdout.write(fault === null ? `ok ${line}\n` : `FAIL ${line}\n${fault}\n`);
-    if (fault === null) passed += 1;
-    else failed += 1;
+  for (const scenarios of await findScenarios()) {
+    if (!scenarios.some(isChosen)) continue;
+    // Each file has its own server, so that it does not see the znodes of other files.
+    const server = await ConsoleServer.create();
+    const zk = await server.connect();
+    for (const scenario of scenarios.filter(isChosen)) {
+      const start = Date.now();
+      const fault = await play(scenario, browser, { server, zk });
+      const line = `${scenario.title} (${Date.now() - start} ms)`;
+      process.stdout.write(fault === null ? `ok ${line}\n` : `FAIL ${line}\n${fault}\n`);
+      if (fault === null) passed += 1;
+      else failed += 1;
+    }
+    await zk.close();
+    await server.remove();
   }
-  await zk.close();
-  await server.remove();
   await browser.close();
   process.stdout.write(`${passed} passed, ${failed} failed\n`);
   // A scenario that has failed may have left a session open, which would connect again and again.
