@@ -44,6 +44,84 @@ async function previewImport(stage: Stage, line: object): Promise<void> {
 
 export const outcomeScenarios: readonly Scenario[] = [
   {
+    title: "guards: a recursive ACL change skips deleted and recreated znodes",
+    async run(stage) {
+      const { page, zk } = stage;
+      await fill(zk, "/churn", 3);
+      await visit(stage, "tree/churn");
+      await click(page, "Access…");
+      await page.getByLabel("Entries").fill("world:anyone:r\nworld:anyone:r");
+      await page.getByLabel("Apply recursively").check();
+      await click(page, "Preview");
+      await says(page, "Will change");
+      await zk.multi([{ delete: "/churn/n00000" }, { delete: "/churn/n00001" }, { create: "/churn/n00001" }]);
+      await atRequest(page, OpCode.setACL, 0, "held");
+      await click(page, "Change 4 ACLs");
+      await meanwhile(page, () => zk.delete("/churn/n00002"));
+      await says(page, "Changed 1 ACL.");
+      await expectList(page, "The new ACL is missing", ["/churn/n00001"]);
+      deepStrictEqual((await zk.getAcl("/churn")).acl, world("r"));
+    },
+  },
+  {
+    title: "guards: another client's ACL is not mistaken for a lost auth ACL",
+    async run(stage) {
+      const { page, zk } = stage;
+      await zk.create("/lost-auth");
+      await visit(stage, "tree/lost-auth");
+      await click(page, "Log in");
+      await page.getByLabel("Username").fill("bob");
+      await page.keyboard.press("Enter");
+      await dialogOf(page).waitFor({ state: "detached" });
+      for (const fate of ["lost", "answer lost"] as const) {
+        await click(page, "Access…");
+        await page.getByLabel("Entries").fill("auth::cdrwa\nworld:anyone:r");
+        await click(page, "Preview");
+        await atRequest(page, OpCode.setACL, 0, fate);
+        await click(page, "Change 1 ACL");
+        await says(page, "Outcome unknown");
+        if (fate === "lost") await zk.setAcl("/lost-auth", world("cdrwa"));
+        await click(page, "Resume");
+        await says(page, fate === "lost" ? "Cannot tell whether" : "Changed 1 ACL.");
+        equal(await dialogOf(page).getByText("The new ACL is missing").count(), 0);
+        await click(page, "Close");
+      }
+    },
+  },
+  {
+    title: "guards: an import revokes read access before it writes the data",
+    async run(stage) {
+      const { page, zk } = stage;
+      // The second ACL denies the write, so it needs a temporary entry.
+      for (const perms of ["rw", "r"]) {
+        const path = `/revoked-${perms}`;
+        await zk.create(path);
+        await previewImport(stage, { path, data: "secret", acl: [`ip:127.0.0.1:${perms}`] });
+        await atRequest(page, OpCode.setData, 0, "held");
+        await click(page, "Import");
+        await meanwhile(page, async () => equal((await zk.getAcl(path)).acl[0].scheme, "ip"));
+        await says(page, "Imported the file.");
+        equal(await textAt(zk, path), "secret");
+        deepStrictEqual((await zk.getAcl(path)).acl, [{ scheme: "ip", id: "127.0.0.1", perms }]);
+        await click(page, "Close");
+      }
+    },
+  },
+  {
+    title: "guards: a copy succeeds while its source is written, and lists the stale znode",
+    async run(stage) {
+      const { page, zk } = stage;
+      await fill(zk, "/heartbeat", 1, "old");
+      await previewCopy(stage, "Copy", "/heartbeat", "/heartbeat2");
+      await zk.set("/heartbeat/n00000", "new");
+      await atRequest(page, OpCode.multi, 0, "held");
+      await click(page, "Copy 2 znodes");
+      await meanwhile(page, () => zk.set("/heartbeat/n00000", "newer"));
+      await expectList(page, "lacks changes made after the preview", ["/heartbeat/n00000"]);
+      equal(await textAt(zk, "/heartbeat2/n00000"), "old");
+    },
+  },
+  {
     title:
       "guards: a move keeps its source if the copy is deleted before a resume or just before the deletion",
     async run(stage) {

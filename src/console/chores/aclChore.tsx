@@ -11,7 +11,7 @@ import { counted } from "../timeWords.ts";
 import { Tick, type Chore } from "./choreDialog.tsx";
 import { listPaths, resultLines, truncate, type Line } from "./choreWords.ts";
 import { Guard } from "./guard.ts";
-import { hasAuthEntry, lostAccess } from "./lostAccess.ts";
+import { isStoredAcl, lostAccess } from "./lostAccess.ts";
 import { isFixed } from "./marks.ts";
 import { readZnodes } from "./readZnodes.ts";
 import type { Work } from "./work.ts";
@@ -40,7 +40,8 @@ export function aclChore(path: string, shown: readonly AclEntry[]): Chore {
     ),
     async plan(form, work) {
       const acl = aclIn(String(form.get("acl")), before);
-      const scan = (now: Work) => scanAcls(now, path, acl, form.has("below"));
+      const isRecursive = form.has("below");
+      const scan = (now: Work) => scanAcls(now, path, acl, isRecursive);
       const { read, different, closed } = await scan(work);
       const lines = listPaths("Will skip # that you cannot read, and any children", closed, "warning");
       const current = read.at(path)?.acl ?? acl;
@@ -51,24 +52,25 @@ export function aclChore(path: string, shown: readonly AclEntry[]): Chore {
       const changes = Array.from(different, ([each, { aversion }]): Change => {
         return { kind: "acl", path: each, acl, version: aversion };
       });
+      // A released lock must not leave the rest of the subtree open. The final scan lists recreated znodes.
+      const guard = new Guard(different, { missing: isRecursive, recreated: isRecursive });
       // Change children first, so that the remaining znodes stay reachable.
-      const plan = await planChanges(work, changes.reverse(), new Guard(different));
+      const plan = await planChanges(work, changes.reverse(), guard);
       return {
         lines: [...plan.lines, ...lines, ...(await describeLosses(work, different.values(), acl))],
         steps: plan.steps,
         action: `Change ${counted(changes.length, "ACL")}`,
         async finish(now) {
           const after = await scan(now);
-          // The server replaces `auth` entries, so only the version shows that they were written.
+          // The server replaces `auth` entries, so compare those with the identities of the session.
+          const identities = await now.identities();
           const missed = [...after.different]
-            .filter(
-              ([each, { aversion }]) => !hasAuthEntry(acl) || different.get(each)?.aversion !== aversion - 1,
-            )
+            .filter(([, znode]) => !isStoredAcl(znode.acl, acl, identities))
             .map(([each]) => each);
-          return resultLines(`Changed ${counted(changes.length, "ACL")}.`, [
+          return resultLines(`Changed ${counted(changes.length - guard.skipped.size, "ACL")}.`, [
             ...listPaths("The new ACL is missing on #, created or changed after the preview.", missed, "bad"),
             ...listPaths("Could not verify # that you cannot read", after.closed, "warning"),
-          ]);
+          ]).concat(listPaths("Skipped # (deleted after the preview)", [...guard.skipped]));
         },
       };
     },
@@ -102,7 +104,8 @@ function aclIn(text: string, before: string): ACL[] {
   });
   if (acl.length === 0)
     throw new Error("An ACL needs an entry. To deny all access, use world:anyone: without permissions");
-  return acl;
+  // The server removes duplicates.
+  return [...new Map(acl.map((entry) => [aclEntryText(entry), entry])).values()];
 }
 
 async function describeLosses(work: Work, znodes: Iterable<Znode>, acl: readonly ACL[]): Promise<Line[]> {

@@ -23,8 +23,8 @@ export function truncate(items: readonly string[], max: number): readonly string
 }
 
 /** Lists paths, if there are any. The `#` in the text becomes their count, such as "2 znodes". */
-export function listPaths(text: string, paths: readonly string[], tone?: Line["tone"]): Line[] {
-  const items = truncate(paths, 5).map((item) => (item.startsWith("/") ? nameText(item) : item));
+export function listPaths(text: string, paths: readonly string[], tone?: Line["tone"], max = 5): Line[] {
+  const items = truncate(paths, max).map((item) => (item.startsWith("/") ? nameText(item) : item));
   return paths.length === 0 ? [] : [{ text: text.replace("#", counted(paths.length, "znode")), tone, items }];
 }
 

@@ -49,7 +49,7 @@ export function copyChore(verb: "Copy" | "Move", paths: readonly string[], isInt
       const inside = [...pathsAbove(parent), parent].find((above) => paths.includes(above));
       if (inside !== undefined)
         throw new Error(`${nameText(inside)} cannot be placed inside itself. Choose another path`);
-      return planOf(work, verb, to, ...(await readCopies(work, parent, targets)));
+      return planOf(work, verb, to, ...(await readCopies(work, verb, parent, targets)));
     },
   };
 }
@@ -59,6 +59,7 @@ type Copies = readonly (CopySource & { readonly tree: ZnodeMap })[];
 /** @param targets The source of each new path. */
 async function readCopies(
   work: Work,
+  verb: "Copy" | "Move",
   parent: string,
   targets: ReadonlyMap<string, string>,
 ): Promise<[Copies, Guard]> {
@@ -75,7 +76,8 @@ async function readCopies(
   for (const path of pathsAbove(quotaRoot)) present.put(path, emptyZnode);
   const limitedBy = limitAbove(present, first);
   let next = createdOf(above);
-  const guard = new Guard([...present.all, ...tree.all, [parent, above]]);
+  // A copy loses no data if its source is written meanwhile. The result lists those znodes.
+  const guard = new Guard([...present.all, ...tree.all, [parent, above]], { newData: verb === "Copy" });
   const copies = Array.from(targets, ([to, from]) => {
     if (!tree.has(from)) throw new NoNodeError(from);
     for (const root of ["", quotaRoot])

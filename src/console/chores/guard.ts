@@ -14,13 +14,16 @@ type Expected = Partial<Stat> & { readonly created?: number; readonly isWritten?
 export class Guard {
   /** Maps each source to its copy, and each copy to its source. */
   readonly pairs = new Map<string, string>();
+  /** The znodes that needed no ACL change, because they were deleted after the preview. */
+  readonly skipped = new Set<string>();
   /** Null: deleted by this operation. */
   readonly #expected: Map<string, Expected | null>;
-  readonly #allowed: { missing?: boolean; newData?: boolean };
+  /** The changes after the preview that do not stop the operation. A `recreated` znode counts as missing. */
+  readonly allowed: { missing?: boolean; recreated?: boolean; newData?: boolean };
 
   constructor(previewed: Iterable<readonly [string, Expected]>, allowed = {}) {
     this.#expected = new Map(previewed);
-    this.#allowed = allowed;
+    this.allowed = allowed;
   }
 
   /** Records an applied change. */
@@ -47,14 +50,15 @@ export class Guard {
       throw new BadVersionError(path);
     }
     if (stat === null) {
-      if (expected === null || this.#allowed.missing) return null;
+      if (expected === null || this.allowed.missing) return null;
       throw new NoNodeError(path);
     }
+    if (this.allowed.recreated && stat.czxid !== expected?.czxid) return null;
     if (
       stat.czxid !== expected?.czxid ||
       stat.aversion !== expected.aversion ||
-      (use !== "acl" && !this.#allowed.newData && stat.mzxid !== expected.mzxid) ||
-      (use === "delete" && !this.#allowed.newData && !isFixed(path) && createdOf(stat) !== expected.created)
+      (use !== "acl" && !this.allowed.newData && stat.mzxid !== expected.mzxid) ||
+      (use === "delete" && !this.allowed.newData && !isFixed(path) && createdOf(stat) !== expected.created)
     )
       throw new BadVersionError(path);
     return stat;
@@ -70,7 +74,7 @@ export class Guard {
       const pair = this.pairs.get(path);
       if (pair === undefined || kind === "acl") return;
       const stat = await this.verify(work, pair, "pair");
-      if (stat) versions.set(pair, stat.version);
+      if (stat) versions.set(pair, this.allowed.newData ? -1 : stat.version);
     });
     await work.each([...parents], (path) => this.verify(work, path, "acl"));
     return { missing, versions };

@@ -3,6 +3,7 @@ import type { ACL } from "../../../protocol/records/client.ts";
 import { permsText } from "../../core/auth/aclText.ts";
 import { ipProvider } from "../../core/auth/providers/ipProvider.ts";
 import type { Change } from "../../core/changes/treeChanges.ts";
+import { isHiddenAcl, isSameAcl, type Znodes } from "../../core/changes/znodeWalk.ts";
 import { nameText, parentOf } from "../nameText.ts";
 import { counted } from "../timeWords.ts";
 
@@ -17,8 +18,6 @@ export function whoWords({ scheme, id }: ACL["id"]): string {
 export function permissionWords(letters: string): string {
   return permissionNames.filter((name) => letters.includes(name[0])).join(", ") || "none";
 }
-
-export const hasAuthEntry = (acl: readonly ACL[]): boolean => acl.some(({ id }) => id.scheme === "auth");
 
 /** As `whoAmI` reports them: a digest has the name without the hash. */
 export type Identities = readonly { readonly scheme: string; readonly id: string }[];
@@ -52,16 +51,82 @@ function findOwnEntries(acl: readonly ACL[], identities: Identities): ACL[] {
   );
 }
 
+/**
+ * Whether `found` is what a server stores for `wanted`. The server removes duplicates, replaces `auth` with
+ * the identities of the session, and hides password hashes from a session without the admin permission.
+ */
+export function isStoredAcl(found: readonly ACL[], wanted: readonly ACL[], identities: Identities): boolean {
+  const isMatch = (stored: ACL, entry: ACL): boolean => {
+    if (stored.perms !== entry.perms) return false;
+    if (entry.id.scheme !== "auth")
+      return isHiddenAcl([stored])
+        ? whoWords(stored.id) === whoWords(entry.id)
+        : keyOf(stored) === keyOf(entry);
+    if (["world", "ip"].includes(stored.id.scheme ?? "")) return false;
+    return identities.length === 0 || findOwnEntries([stored], identities).length > 0;
+  };
+  return (
+    found.every((stored) => wanted.some((entry) => isMatch(stored, entry))) &&
+    wanted.every((entry) => found.some((stored) => isMatch(stored, entry)))
+  );
+}
+
+/** Returns the ID of a temporary ACL entry for the session. */
+const getOwnId = (identities: Identities): ACL["id"] =>
+  identities.some(({ scheme }) => scheme !== "ip") ? { scheme: "auth", id: "" } : identities[0];
+
+const formatOwnId = (id: ACL["id"]): string => (id.id ? whoWords(id) : "your login");
+
+const withoutRead = (entry: ACL): ACL => ({ ...entry, perms: entry.perms & ~Perms.READ });
+
+/** Whether an entry grants read access that `acl` may not grant. */
+const isExtraReader = (entry: ACL, acl: readonly ACL[]): boolean =>
+  (entry.perms & Perms.READ) !== 0 &&
+  !acl.some((other) => other.perms & Perms.READ && ["world:anyone", keyOf(entry)].includes(keyOf(other)));
+
+/**
+ * `isEarly`: precedes the data writes. `temporary`: names the temporary ACL entry that the change removes.
+ */
+export type AclChange = Extract<Change, { kind: "acl" }> & { isEarly?: true; temporary?: string };
+
+/**
+ * Revokes read access before a znode gets new data. If the new ACL would block the remaining writes or
+ * expose the old data, the znode has an interim ACL until the data is written.
+ */
+export function withEarlyAcls(changes: readonly Change[], present: Znodes, identities: Identities): Change[] {
+  const written = new Set(changes.flatMap(({ kind, path }) => (kind === "set" ? path : [])));
+  const parents = new Set(
+    changes.flatMap(({ kind, path }) => (kind === "raise" ? path : kind === "create" ? parentOf(path) : [])),
+  );
+  return changes.flatMap((change): Change | AclChange[] => {
+    if (change.kind !== "acl" || !written.has(change.path)) return change;
+    const { path, acl, version } = change;
+    const before = present.at(path)?.acl ?? [];
+    if (!before.some((entry) => isExtraReader(entry, acl))) return change;
+    const interim = acl.map((entry) => (isExtraReader(entry, before) ? withoutRead(entry) : entry));
+    const need = Perms.WRITE | (parents.has(path) ? Perms.CREATE | Perms.DELETE : 0);
+    const isAllowed = isSuper(identities) || (need & ~permsOf(findOwnEntries(acl, identities))) === 0;
+    if (isAllowed && isSameAcl(interim, acl)) return [{ ...change, isEarly: true }];
+    // If the server cannot report the session's identities, one of the old entries has to let the session in.
+    const id = identities.length === 0 ? null : getOwnId(identities);
+    interim.push(...(id ? [{ id, perms: need | Perms.ADMIN }] : before.map(withoutRead)));
+    return [
+      { ...change, acl: interim, isEarly: true },
+      { ...change, version: (version + 1) | 0, temporary: id ? formatOwnId(id) : "the previous users" },
+    ];
+  });
+}
+
 /** Lets the session fill new parents whose ACL would forbid that, and sets their real ACL afterward. */
 export function withTemporaryAcls(changes: readonly Change[], identities: Identities): readonly Change[] {
   if (identities.length === 0 || isSuper(identities)) return changes;
-  const id = identities.some(({ scheme }) => scheme !== "ip") ? { scheme: "auth", id: "" } : identities[0];
+  const id = getOwnId(identities);
   const needs = new Map<string, number>();
   const isMove = changes.some(({ kind }) => kind === "delete");
   for (const { kind, path } of changes)
     if (kind === "raise") needs.set(path, Perms.CREATE | Perms.DELETE);
     else if (kind === "create" && !needs.has(parentOf(path))) needs.set(parentOf(path), Perms.CREATE);
-  const restores: (Change & { temporary: string })[] = [];
+  const restores: AclChange[] = [];
   const creates = changes.map((change) => {
     const { path } = change;
     const need = needs.get(path);
@@ -71,7 +136,7 @@ export function withTemporaryAcls(changes: readonly Change[], identities: Identi
     if (isMove && need === Perms.CREATE && denied & Perms.DELETE)
       throw new Error(`The ACL of the source of ${nameText(path)} does not let you delete its children`);
     if ((need & denied) === 0) return change;
-    restores.push({ kind: "acl", path, acl, version: 0, temporary: id.id ? whoWords(id) : "your login" });
+    restores.push({ kind: "acl", path, acl, version: 0, temporary: formatOwnId(id) });
     return { ...change, znode: { ...change.znode, acl: [...acl, { id, perms: need | Perms.ADMIN }] } };
   });
   return creates.concat(restores);
@@ -106,7 +171,10 @@ export function lostAccess(
       (digest === null && mineBefore.some((before) => keyOf(before) === keyOf(entry)));
     const lost = permsOf(mineBefore) & ~permsOf(mine.filter(isSure));
     const mayKeep = (lost & permsOf(mine)) !== 0;
-    if (!isSuper(identities))
+    // Servers before ZooKeeper 3.7 do not report the session's identities.
+    if (identities.length === 0 && next.some(({ id }) => id.scheme !== "world"))
+      note(own, "Unless an entry matches your session, you lose", lost);
+    else if (!isSuper(identities))
       note(own, mayKeep ? "Unless the hash matches your password, you lose" : "You lose", lost);
     for (const entry of acl) {
       const { scheme, id } = entry.id;

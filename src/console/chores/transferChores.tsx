@@ -11,7 +11,7 @@ import { Tick, type Chore } from "./choreDialog.tsx";
 import { changeLines, kindsNote, listPaths, resultLines, whichWords, type Line } from "./choreWords.ts";
 import { Guard } from "./guard.ts";
 import { bytesIn, isGzip, packed, unpacked } from "./gzip.ts";
-import { hasAuthEntry } from "./lostAccess.ts";
+import { isStoredAcl, withEarlyAcls } from "./lostAccess.ts";
 import { bytesMax, findChanged, readZnodes, tooMuch, ZnodeMap, znodesMax } from "./readZnodes.ts";
 import type { Work } from "./work.ts";
 import { planChanges } from "./writeSteps.ts";
@@ -104,18 +104,25 @@ export function importChore(): Chore {
       const wanted = await wantedBy(work, form.get("file"));
       const names = (path: string): string[] => wanted.tree.namesAt(path);
       const present = await readZnodes(work, ["/"], { depth: "data", names });
-      const changes = await work.gather(changesTo(wanted, present));
+      const changes = withEarlyAcls(
+        await work.gather(changesTo(wanted, present)),
+        present,
+        await work.identities(),
+      );
       const { lines, steps } = await planChanges(work, changes, new Guard(present.all));
       if (steps.length === 0) lines.push({ text: "Nothing to change." });
       const finish = async (now: Work): Promise<Line[]> => {
         const closed: string[] = [];
         const after = await readZnodes(now, ["/"], { depth: "data", names, closed });
+        const identities = await now.identities();
         const hidden = new Set(closed);
         const stale = (await now.gather(changesTo(wanted, after))).filter(
           (change) =>
             ![...pathsAbove(change.path), change.path].some((path) => hidden.has(path)) &&
-            // The server replaces `auth` entries, so those ACLs never match the file.
-            (change.kind === "acl" ? !hasAuthEntry(change.acl) : ["create", "set"].includes(change.kind)),
+            // The server replaces `auth` entries, so compare those with the identities of the session.
+            (change.kind === "acl"
+              ? !isStoredAcl(after.at(change.path)?.acl ?? [], change.acl, identities)
+              : ["create", "set"].includes(change.kind)),
         );
         return resultLines(
           "Imported the file.",

@@ -4,10 +4,10 @@ import type { Stat } from "../../../protocol/records/client.ts";
 import type { AnyCall, AskedType, RecordOf, ReplyOf } from "../../client/call.ts";
 import { fullPath } from "../../client/chroot.ts";
 import { sessionOf } from "../../client/zooKeeper.ts";
-import { NoNodeError, UnimplementedError } from "../../client/browser/browserClient.ts";
+import { connect, NoNodeError, UnimplementedError } from "../../client/browser/browserClient.ts";
 import { unless } from "../../client/unless.ts";
 import { place } from "../pagePlace.ts";
-import { connection, zk } from "../pageSession.ts";
+import { addressOf, connection, zk } from "../pageSession.ts";
 import type { Identities } from "./lostAccess.ts";
 
 /** Interrupts an operation that can be resumed. A write that fails with it was not sent. */
@@ -26,6 +26,19 @@ function withChroot<T extends object>(request: T): T {
   if (chroot === "") return request;
   if (Array.isArray(request)) return request.map((op) => ({ ...op, record: withChroot(op.record) })) as T;
   return "path" in request ? { ...request, path: fullPath(String(request.path), chroot) } : request;
+}
+
+/** Whether the ensemble behind `zabra console` implements `whoAmI`. Undefined until a probe has succeeded. */
+let hasWhoAmI: boolean | undefined;
+
+/** Uses a separate session, because ZooKeeper before 3.7 closes the connection after an unknown request. */
+async function probeWhoAmI(): Promise<void> {
+  const probe = await connect(addressOf("zk"), { ...place.peek().gateway?.session });
+  try {
+    hasWhoAmI = (await probe.whoAmI().catch(unless(UnimplementedError, null))) !== null;
+  } finally {
+    void probe.close();
+  }
 }
 
 /** One run of a chore: it asks the server, says how far it is, and can be stopped. */
@@ -107,6 +120,13 @@ export class Work {
 
   /** Resolves with the identities of the session, or with none if the server is too old to tell. */
   async identities(): Promise<Identities> {
+    if (place.peek().gateway && hasWhoAmI === undefined) {
+      probeWhoAmI().catch(() => hasWhoAmI ?? this.stop("Cannot open a second connection to the server"));
+      // Poll, so that Stop takes effect during the probe.
+      for (; hasWhoAmI === undefined; this.check())
+        await new Promise((resolve) => setTimeout(resolve, sliceMs));
+    }
+    if (hasWhoAmI === false) return [];
     const answer = await this.ask(OpCode.whoAmI, "", {}).catch(unless(UnimplementedError, null));
     return (answer?.clientInfo ?? []).map((each) => ({ scheme: each.authScheme ?? "", id: each.user ?? "" }));
   }

@@ -1,6 +1,6 @@
 import { OpCode } from "../../../protocol/opcodes.ts";
 import type { MultiRequestOp } from "../../../protocol/records/multiRecords.ts";
-import { BadVersionError, NoAuthError, NoNodeError } from "../../client/browser/browserClient.ts";
+import { NoAuthError, NoNodeError } from "../../client/browser/browserClient.ts";
 import { throwRefusal } from "../../client/multiForm.ts";
 import { unless } from "../../client/unless.ts";
 import { raisesMax, transactionBytesMax } from "../../core/changes/copyChanges.ts";
@@ -8,13 +8,13 @@ import { isSameData } from "../../core/changes/dataText.ts";
 import { bytesOf, opBatches } from "../../core/changes/opBatches.ts";
 import { isCount } from "../../core/changes/ownPaths.ts";
 import { opsOf, requestBytesMax, type Change } from "../../core/changes/treeChanges.ts";
-import { isHiddenAcl, isSameAcl } from "../../core/changes/znodeWalk.ts";
+import { isSameAcl } from "../../core/changes/znodeWalk.ts";
 import { parentOf } from "../nameText.ts";
 import { isUnanswered } from "../submission.tsx";
 import { numberText } from "../timeWords.ts";
 import { changeLines, listPaths, type Line, type Named } from "./choreWords.ts";
 import type { Guard } from "./guard.ts";
-import { hasAuthEntry, withTemporaryAcls } from "./lostAccess.ts";
+import { isStoredAcl, withTemporaryAcls, type AclChange } from "./lostAccess.ts";
 import { lanes, type Work } from "./work.ts";
 
 /** `open`: sent without a response, so the outcome is unknown. */
@@ -52,20 +52,30 @@ export async function planChanges(
     const fits = batches.every((ops) => ops.every((op) => (bytes += bytesOf(op)) <= transactionBytesMax));
     return (fits && bytes > 0 ? [batches.flat()] : batches).map((ops) => transaction(ops, helpers, guard));
   };
-  const acls = changes.filter((change) => change.kind === "acl").map((change) => aclStep(change, guard));
+  const aclChanges: AclChange[] = changes.filter((change) => change.kind === "acl");
+  const early = aclChanges.filter(({ isEarly }) => isEarly).map((change) => aclStep(change, guard));
+  const acls = aclChanges.filter(({ isEarly }) => !isEarly).map((change) => aclStep(change, guard));
   // A copy gets its final ACLs before its source is deleted.
   const isLast = (change: Change): boolean => acls.length > 0 && isDeletion(change);
   const first = await toSteps(changes.filter((change) => !isLast(change)));
-  const steps = first.concat(acls, await toSteps(changes.filter(isLast)));
-  const lines = changeLines(wanted, "Will").concat(listTemporary(acls, "Will add"));
+  const steps = early.concat(first, acls, await toSteps(changes.filter(isLast)));
+  const lines = changeLines(
+    wanted.filter((change) => !("temporary" in change)),
+    "Will",
+  ).concat(listTemporary(acls, "Will add"));
   if (steps.length > 1) lines.push({ text: `Not atomic: takes ${steps.length} requests.`, tone: "warning" });
   return { lines, steps };
 }
 
-function listTemporary(steps: readonly Step[], prefix: string): Line[] {
+function listTemporary(steps: readonly Step[], prefix: string, max?: number): Line[] {
   const some = steps.filter(({ temporary }) => temporary);
   const paths = some.map(({ changes }) => changes[0].path);
-  return listPaths(`${prefix} a temporary admin ACL entry for ${some[0]?.temporary} on #`, paths, "warning");
+  return listPaths(
+    `${prefix} a temporary admin ACL entry for ${some[0]?.temporary} on #`,
+    paths,
+    "warning",
+    max,
+  );
 }
 
 const isDeletion = ({ kind }: Named): boolean => kind === "delete";
@@ -132,6 +142,12 @@ async function findEvidence(
     return parent !== null && parent.pzxid <= sentAtZxid ? "todo" : "open";
   }
   if (stat.mzxid <= sentAtZxid) return "todo";
+  if ("acl" in op.record) {
+    // Another client may have created the znode with the same data, but with another ACL.
+    const access = await work.read(OpCode.getACL, path).catch(unless(NoNodeError, null));
+    if (access === null || !isStoredAcl(access.acl ?? [], op.record.acl ?? [], await work.identities()))
+      return stat.aversion === 0 ? "open" : null;
+  }
   const found = await work.read(OpCode.getData, path).catch(unless(NoNodeError, null));
   if (found !== null && isSameData(found.data, op.record.data))
     return op.type === OpCode.setData ? stat.mzxid : stat.czxid;
@@ -139,23 +155,32 @@ async function findEvidence(
   return stat.version > version || isCount(path) ? null : "open";
 }
 
-function aclStep(change: Extract<Change, { kind: "acl" }> & Pick<Step, "temporary">, guard: Guard): Step {
+function aclStep(change: AclChange, guard: Guard): Step {
   const { path, acl, version, temporary } = change;
+  // A deleted znode needs no ACL.
+  const ignoreMissing = (error: unknown): null => {
+    if (guard.allowed.missing && error instanceof NoNodeError) return null;
+    throw error;
+  };
   return {
     state: "todo",
     guard,
     zxid: 0n,
     changes: [change],
     temporary,
-    write: (work) => work.ask(OpCode.setACL, path, { path, acl: [...acl], version }),
+    async write(work, { missing }) {
+      const request = { path, acl: [...acl], version };
+      if (missing.has(path) || (await work.ask(OpCode.setACL, path, request).catch(ignoreMissing)) === null)
+        guard.skipped.add(path);
+    },
     async findState(work) {
-      const { acl: found, stat } = await work.read(OpCode.getACL, path);
-      if (stat.aversion === version) return "todo";
+      const access = await work.read(OpCode.getACL, path).catch(ignoreMissing);
+      if (access === null || access.stat.aversion === version) return "todo";
+      const found = access.acl ?? [];
+      if (isSameAcl(found, acl)) return "done";
       // The server replaces `auth` with the identities of the session.
-      const isOpaque = isHiddenAcl(found ?? []) || hasAuthEntry(acl);
-      return isSameAcl(found ?? [], acl) || (isOpaque && stat.aversion === ((version + 1) | 0))
-        ? "done"
-        : "open";
+      const isNext = access.stat.aversion === ((version + 1) | 0);
+      return isNext && isStoredAcl(found, acl, await work.identities()) ? "done" : "open";
     },
   };
 }
@@ -164,11 +189,18 @@ function aclStep(change: Extract<Change, { kind: "acl" }> & Pick<Step, "temporar
 export function stateLines(steps: readonly Step[]): Line[] {
   if (steps.every(({ state }) => state === "todo")) return [{ text: "This attempt changed nothing." }];
   const changesIn = (state: State): Named[] =>
-    steps.flatMap((step) => (step.state === state ? step.changes : []));
-  const unwritten = new Set(changesIn("todo").flatMap(({ kind, path }) => (kind === "create" ? path : [])));
+    steps.flatMap((step) =>
+      step.state === state ? step.changes.filter(({ path }) => !step.guard.skipped.has(path)) : [],
+    );
+  // A znode gets its temporary entry when it is created, or with an interim ACL.
+  const unwritten = new Set(
+    changesIn("todo").flatMap((change) =>
+      change.kind === "create" || "isEarly" in change ? change.path : [],
+    ),
+  );
   const pending = steps.filter(({ state, changes }) => state !== "done" && !unwritten.has(changes[0]?.path));
   return [
-    ...listTemporary(pending, "Unless you resume, check for and remove"),
+    ...listTemporary(pending, "If you abandon this operation, check for and remove", Infinity),
     ...changeLines(changesIn("done"), "Applied:", "good"),
     ...changeLines(changesIn("open"), "Outcome unknown:", "warning"),
     ...changeLines(changesIn("todo"), "Not applied:"),
@@ -185,10 +217,7 @@ export async function writeSteps(work: Work, steps: readonly Step[]): Promise<vo
   // A restore or another client may have undone earlier steps.
   for (const step of applied)
     await work.each(step.changes, ({ kind, path }) =>
-      step.guard.verify(work, path, kind === "set" ? kind : "acl").catch((error: unknown) => {
-        if (error instanceof NoNodeError || error instanceof BadVersionError) step.state = "open";
-        throw error;
-      }),
+      step.guard.verify(work, path, kind === "set" ? kind : "acl"),
     );
   if (open.some(({ state }) => state === "open"))
     throw new Error("Cannot tell whether the last request was applied: its znodes have changed since");
@@ -203,7 +232,10 @@ export async function writeSteps(work: Work, steps: readonly Step[]): Promise<vo
     // Detect conflicts before the first write and the first deletion, rather than halfway through.
     if (at === 0 || at === firstDeletion)
       for (const step of left.slice(at + 1)) if (!isAcl(step)) await step.guard.prepare(work, step.changes);
-    const some = isAcl(left[at]) ? left.slice(at, at + lanes).filter(isAcl) : [left[at]];
+    // Consecutive ACL changes run concurrently. Any other step runs alone.
+    const next = left.slice(at, at + lanes);
+    const end = next.findIndex((step) => !isAcl(step));
+    const some = end < 0 ? next : next.slice(0, end || 1);
     const results = await Promise.allSettled(some.map((step) => writeStep(work, step)));
     for (const result of results) if (result.status === "rejected") throw result.reason;
     at += some.length;
