@@ -3,12 +3,15 @@ import { OpCode } from "../../protocol/opcodes.ts";
 import type { WatcherEvent } from "../../protocol/records/client.ts";
 import type { Answer } from "./call.ts";
 import type { Ask, ClientSession } from "./clientSession.ts";
+import type { ClientWorld } from "./clientWorld.ts";
 import { WatchReader, type WatchEvent } from "./watchReader.ts";
+import { ThrottledOpError } from "./zooKeeperErrors.ts";
 
 /** The paths in one request may have as many characters. Servers limit the size of a request. */
 const batchLengthMax = 128 * 1024;
 /** The same for servers that take little, and have closed connections at longer ones. */
 const batchLengthMin = 8 * 1024;
+const restoreRetryMs = 250;
 
 const typeNames: Readonly<Record<number, Exclude<WatchEvent["type"], "missed">>> = {
   [EventType.NodeCreated]: "created",
@@ -40,15 +43,19 @@ interface Watched {
  */
 export class ClientWatches {
   readonly #ask: ClientSession["ask"];
+  readonly #world: Pick<ClientWorld, "after">;
   /** Removes the chroot from a path. */
   readonly #shown: (path: string) => string;
   readonly #plain = new Map<string, Watched>();
   readonly #recursive = new Map<string, Watched>();
+  /** The paths whose watches are about to be restored again. */
+  readonly #throttledPaths = new Set<string>();
   /** The last zxid before the events that nobody has seen; null while there is a connection. */
   #gapZxid: bigint | null = null;
   #batchLength = batchLengthMax;
 
-  constructor(ask: ClientSession["ask"], shown: (path: string) => string) {
+  constructor(ask: ClientSession["ask"], shown: (path: string) => string, world: Pick<ClientWorld, "after">) {
+    this.#world = world;
     this.#ask = ask;
     this.#shown = shown;
   }
@@ -67,7 +74,7 @@ export class ClientWatches {
     return reader;
   }
 
-  /** Sends addWatch. If it fails, so do the readers. */
+  /** Sends addWatch. If it fails, so do the readers, unless an established watch was only throttled. */
   #register(watched: Watched): Promise<Answer<unknown>> {
     const { path, isRecursive } = watched;
     const mode = isRecursive ? AddWatchMode.PERSISTENT_RECURSIVE : AddWatchMode.PERSISTENT;
@@ -76,6 +83,16 @@ export class ClientWatches {
       () => (watched.isSet = true),
       (error: unknown) => {
         const table = isRecursive ? this.#recursive : this.#plain;
+        if (watched.isSet && error instanceof ThrottledOpError) {
+          if (this.#throttledPaths.has(path)) return;
+          this.#throttledPaths.add(path);
+          this.#world.after(restoreRetryMs, () => {
+            this.#throttledPaths.delete(path);
+            this.#restore(this.#plain.get(path), answer);
+            this.#restore(this.#recursive.get(path), answer);
+          });
+          return;
+        }
         if (table.get(path) === watched) table.delete(path);
         for (const each of watched.readers) each.fail(error);
       },
@@ -95,7 +112,7 @@ export class ClientWatches {
         watched.restores--;
         if (zxid !== before?.zxid) for (const reader of watched.readers) reader.miss(zxid);
       },
-      () => {},
+      () => watched.restores--,
     );
   }
 

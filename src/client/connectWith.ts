@@ -65,6 +65,7 @@ export async function connectWith(
   const watches: ClientWatches = new ClientWatches(
     (type, path, record) => session.ask(type, path, record),
     (path) => shownPath(path, chroot),
+    world,
   );
   let isFirst = true;
   // A session that is at work waits for the KDC. A new one says at once what is wrong.

@@ -7,7 +7,7 @@ import { checkOptions, shown, type OptionKinds } from "../core/optionKinds.ts";
 import { asError } from "../core/thrown.ts";
 import { callback } from "./recipeCall.ts";
 import { requestKinds, type RequestOptions } from "./requestOptions.ts";
-import { retryableErrors, retryListeners } from "./retries.ts";
+import { retryableErrors, retryListeners, warnOfRetry } from "./retries.ts";
 import { tell } from "./sessionEvents.ts";
 import { sessionOf, type ZooKeeper } from "./zooKeeper.ts";
 import { ConnectionLossError, NotReadOnlyError, SessionExpiredError } from "./zooKeeperErrors.ts";
@@ -118,11 +118,6 @@ export function keepSession(open: Open, options: KeepOptions = {}): KeptSession 
     close,
     [Symbol.asyncDispose]: close,
   };
-}
-
-function warnOfRetry(error: unknown): void {
-  // oxlint-disable-next-line no-console
-  console.warn(`zabra/client: ${asError(error).message}; retrying`);
 }
 
 function isUsable({ zk, ended }: ReadySession): boolean {

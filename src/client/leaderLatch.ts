@@ -5,6 +5,7 @@ import type { KeptSession } from "./keptSession.ts";
 import { lockKinds, take, type LockOptions } from "./lock.ts";
 import { onAbort } from "./onAbort.ts";
 import { checkOptions } from "../core/optionKinds.ts";
+import { Retries } from "./retries.ts";
 import { unless } from "./unless.ts";
 import { sessionOf, type ZooKeeper } from "./zooKeeper.ts";
 import { SessionExpiredError } from "./zooKeeperErrors.ts";
@@ -67,7 +68,7 @@ async function win(
   path: string,
   options: LockOptions,
 ): Promise<HeldLock | null> {
-  for (;;) {
+  for (let retries: Retries | undefined; ;) {
     const zk = isKept(sessions)
       ? await sessions.session({ signal: options.signal }).catch(unless(SessionExpiredError, null))
       : sessions;
@@ -75,7 +76,12 @@ async function win(
     try {
       return await take("leaderLatch", zk, path, options, { word: "latch-" });
     } catch (error) {
-      if (!sessionOf(zk).hasEnded && !(error instanceof SessionExpiredError)) throw error;
+      if (!sessionOf(zk).hasEnded && !(error instanceof SessionExpiredError)) {
+        if (!isKept(sessions)) throw error;
+        await (retries ??= new Retries(zk)).wait(error, options.signal);
+        continue;
+      }
+      retries = undefined;
       const { reason } = await zk.closed;
       if (isKept(sessions)) continue;
       if (reason === "closed") return null;

@@ -14,6 +14,7 @@ import {
   NodeExistsError,
   NoNodeError,
   SessionExpiredError,
+  ThrottledOpError,
 } from "./zooKeeperErrors.ts";
 
 /** The named znodes of one session. */
@@ -119,11 +120,13 @@ export class NamedPlace {
       if (this.#isUncertain)
         await remove(this.#zk, childOf(this.path, "none")).catch(unless(NoAuthError, null));
       if (!(await again(this.#zk, () => this.#isOwn(undefined)))) return wasSent && (wereApplied?.() ?? true);
-      wasSent = true;
       try {
         await this.#zk.multi([{ delete: this.path }, ...ops]);
+        wasSent = true;
         this.#own(null);
       } catch (error) {
+        // A throttled write was not applied.
+        wasSent ||= !(error instanceof ThrottledOpError);
         await retries.wait(error);
         this.#isUncertain = true;
       }

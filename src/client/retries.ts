@@ -1,3 +1,4 @@
+import { asError } from "../core/thrown.ts";
 import { Backoff } from "./backoff.ts";
 import { sessionOf, type ZooKeeper } from "./zooKeeper.ts";
 import { ConnectionLossError, SessionMovedError, ThrottledOpError } from "./zooKeeperErrors.ts";
@@ -7,6 +8,11 @@ export const retryableErrors = [ConnectionLossError, SessionMovedError, Throttle
 
 /** The listener that `keepSession` registers to learn that a recipe's request keeps failing. */
 export const retryListeners = new WeakMap<ZooKeeper, (error: unknown) => void>();
+
+export function warnOfRetry(error: unknown): void {
+  // oxlint-disable-next-line no-console
+  console.warn(`zabra/client: ${asError(error).message}; retrying`);
+}
 
 /** Paces the retries of one request, and reports its error once per session timeout. */
 export class Retries {
@@ -26,7 +32,9 @@ export class Retries {
     this.#reportAtMs ??= world.nowMs() + timeoutMs;
     if (world.nowMs() >= this.#reportAtMs) {
       this.#reportAtMs = world.nowMs() + timeoutMs;
-      retryListeners.get(this.#zk)?.(error);
+      // The session's state shows a lost connection, but nothing shows the other errors.
+      const fallback = error instanceof ConnectionLossError ? undefined : warnOfRetry;
+      (retryListeners.get(this.#zk) ?? fallback)?.(error);
     }
     // The session already backs off between connections.
     if (error instanceof ConnectionLossError || session.hasEnded) return;

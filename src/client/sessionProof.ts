@@ -98,7 +98,9 @@ export class SessionProof {
       this.#hasMoved = true;
       this.#session.changeServer();
     }
-    const leftMs = ((thirds + 1) * timeoutMs) / 3 - ageMs;
+    let leftMs = ((thirds + 1) * timeoutMs) / 3 - ageMs;
+    // The server may throttle the request, so ask again long before the next third.
+    if (thirds >= 1) leftMs = Math.min(leftMs, timeoutMs / 20);
     this.#cancel = afterReading(this.#world, Math.max(1, Math.ceil(leftMs)), () => this.#check());
   }
 

@@ -25,6 +25,7 @@ class OlderServer {
       return call;
     },
     (path) => path,
+    { after: () => expect.fail("nothing is throttled") },
   );
   readonly #requests: (() => void)[] = [];
   #zxid = 1n;

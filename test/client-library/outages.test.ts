@@ -1,9 +1,11 @@
 import "../../src/core/disposeSymbol.ts";
 import { expect } from "chai";
+import { OpCode } from "../../protocol/opcodes.ts";
 import {
   ConnectionLossError,
   NoAuthError,
   SessionExpiredError,
+  SessionMovedError,
   ThrottledOpError,
   type HeldLock,
   type ZooKeeper,
@@ -192,6 +194,65 @@ describe("the client library in a long outage", () => {
     await held.release();
     expect(requests).to.be.below(12);
     expect(errors[0]).to.be.instanceOf(ThrottledOpError);
+  });
+
+  /** Makes the next `count` requests of a type fail. */
+  function failRequests(zk: ZooKeeper, type: number, count: number, error = new ThrottledOpError()): void {
+    const session = sessionOf(zk);
+    const send = session.send.bind(session);
+    session.send = (call) => (call.type === type && count-- > 0 ? call.fail(error) : send(call));
+  }
+
+  scenario("keeps a lock although several syncs in a row are throttled", async () => {
+    const zk = await machine.connect();
+    const held = await lock(zk, "/lock");
+    failRequests(zk, OpCode.sync, 4);
+    await sleep(outageMs);
+    expect(held.lost.aborted).to.equal(false);
+  });
+
+  scenario("warns about lasting throttling without keepSession", async () => {
+    const zk = await machine.connect();
+    const held = await lock(zk, "/lock");
+    failRequests(zk, OpCode.delete, 7);
+    const [output, warnings] = [console, [] as string[]];
+    const { warn } = output;
+    output.warn = (text: string) => void warnings.push(text);
+    await held.release().finally(() => (output.warn = warn));
+    expect(warnings[0]).to.match(/^zabra\/client: .*; retrying$/);
+  });
+
+  scenario("keeps a watch if the request that restores it is throttled", async () => {
+    const zk = await machine.connect();
+    await zk.create("/service");
+    const [watch, recursive] = [zk.watch("/service"), zk.watch("/service", { recursive: true })];
+    await zk.sync();
+    failRequests(zk, OpCode.addWatch, 2);
+    await recursive.return();
+    expect((await watch.next()).value?.type).to.equal("missed");
+    await zk.set("/service", "new");
+    expect((await watch.next()).value?.type).to.equal("changed");
+  });
+
+  scenario("a leader latch under keepSession stays in the election after SessionMoved", async () => {
+    await using kept = keepSession(() => machine.connect(), { onError: () => {} });
+    failRequests(await kept.session(), OpCode.getChildren, 1, new SessionMovedError());
+    const terms = recipes.leaderLatch(kept, "/leader");
+    expect((await terms.next()).done).to.equal(false);
+    await terms.return();
+  });
+
+  scenario("does not credit another worker's result to a throttled done", async () => {
+    const [zk, other] = [await machine.connect(), await connectOther()];
+    await queue(zk, "/jobs").put("job");
+    const job = await queue(zk, "/jobs").take();
+    const multi = zk.multi.bind(zk);
+    zk.multi = async (ops) => {
+      zk.multi = multi;
+      await other.multi(ops);
+      throw new ThrottledOpError();
+    };
+    expect(await rejection(job.done())).to.be.instanceOf(Error);
   });
 
   scenario("keepSession reruns a task whose disposer also fails", async () => {
