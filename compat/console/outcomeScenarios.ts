@@ -108,6 +108,17 @@ export const outcomeScenarios: readonly Scenario[] = [
     },
   },
   {
+    title: "guards: the preview of an import names ephemeral znodes and open parents",
+    async run(stage) {
+      const { page, zk } = stage;
+      await zk.create("/owned", "", { mode: "ephemeral" });
+      await previewImport(stage, { path: "/owned", data: "new" });
+      await expectList(page, "will stay ephemeral", ["/owned"]);
+      await previewImport(stage, { path: "/omitted/child", data: "new" });
+      await expectList(page, "will be open to everyone", ["/omitted"]);
+    },
+  },
+  {
     title: "guards: a copy succeeds while its source is written, and lists the stale znode",
     async run(stage) {
       const { page, zk } = stage;
@@ -454,6 +465,14 @@ export const outcomeScenarios: readonly Scenario[] = [
         await click(page, "Delete 2 znodes");
         await dialogOf(page).waitFor({ state: "detached" });
         deepStrictEqual([await zk.children("/jail"), await zk.children("/twin")], [[], ["n00000"]]);
+        await zk.create("/jail/zookeeper/config", "", { parents: true });
+        await click(page, "Access…");
+        await page.getByLabel("Entries").fill("world:anyone:ra");
+        await page.getByLabel("Apply recursively").check();
+        await click(page, "Preview");
+        await click(page, "Change 3 ACLs");
+        await says(page, "Changed 3 ACLs");
+        deepStrictEqual((await zk.getAcl("/jail/zookeeper/config")).acl, world("ra"));
       } finally {
         await page.goto("about:blank");
         await program.stop();

@@ -14,7 +14,7 @@ import { Guard } from "./guard.ts";
 import { isStoredAcl, lostAccess } from "./lostAccess.ts";
 import { isFixed } from "./marks.ts";
 import { readZnodes } from "./readZnodes.ts";
-import type { Work } from "./work.ts";
+import { hasChroot, type Work } from "./work.ts";
 import { planChanges } from "./writeSteps.ts";
 
 /** Replaces the ACL of a znode, or also of all below it. `shown` is the one that the page shows. */
@@ -83,7 +83,7 @@ async function scanAcls(work: Work, root: string, acl: readonly ACL[], isRecursi
   const names = () => (isRecursive ? null : []);
   const read = await readZnodes(work, [root], { depth: "acl", closed, names });
   // A recursive change of the root skips the reserved znodes.
-  const isSkipped = (path: string): boolean => root === "/" && path !== root && isFixed(path);
+  const isSkipped = (path: string): boolean => root === "/" && path !== root && isFixed(path) && !hasChroot();
   const different = [...read.all].filter(([path, znode]) => !isSameAcl(znode.acl, acl) && !isSkipped(path));
   return { read, closed, different: new Map(different) };
 }

@@ -21,7 +21,7 @@ import { forget } from "./deleteChore.tsx";
 import { Guard } from "./guard.ts";
 import { isFixed } from "./marks.ts";
 import { findChanged, readZnodes, ZnodeMap } from "./readZnodes.ts";
-import type { Work } from "./work.ts";
+import { hasChroot, type Work } from "./work.ts";
 import { planChanges } from "./writeSteps.ts";
 
 /** Copies or moves one znode to a new path, or marked ones into a znode, as the shell's cp and mv do. */
@@ -119,8 +119,9 @@ async function planOf(
   const { lines, steps } = await planChanges(work, changes, guard);
   if (limitedBy !== undefined && paths.some((from) => hasQuota(tree, from)))
     lines.push({ text: `Skips the quota, because ${nameText(limitedBy)} already has one.`, tone: "warning" });
+  if (hasChroot()) lines.push({ text: "Quotas are not kept under a chroot.", tone: "warning" });
   lines.push({
-    text: `Keeps data, ACLs, quotas and sequence counters. Resets versions and timestamps. ${kindsNote}`,
+    text: `Keeps data, ACLs${hasChroot() ? "" : ", quotas"} and sequence counters. Resets versions and timestamps. ${kindsNote}`,
   });
   const count = changes.filter(({ kind, path }) => kind === "create" && !isFixed(path)).length;
   return {

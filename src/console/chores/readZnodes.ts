@@ -5,7 +5,7 @@ import { createdOf, emptyZnode, isHiddenAcl, type Znode, type Znodes } from "../
 import { childPath, nameOf, parentOf } from "../nameText.ts";
 import { counted, sizeWords } from "../timeWords.ts";
 import { isSuper } from "./lostAccess.ts";
-import type { Work } from "./work.ts";
+import { hasChroot, type Work } from "./work.ts";
 
 /** What one reading of a chore takes. A page has less memory than a command. */
 export const znodesMax = 500_000;
@@ -75,7 +75,7 @@ export async function visit(
       bytes += size;
       for (const name of names) {
         const child = childPath(path, name ?? "");
-        if (!isOwn(child)) paths.push(child);
+        if (!isOwn(child) || hasChroot()) paths.push(child);
       }
     } catch (error) {
       if (error instanceof NoAuthError && closed !== undefined) closed.push(path);

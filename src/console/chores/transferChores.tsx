@@ -12,8 +12,9 @@ import { changeLines, kindsNote, listPaths, resultLines, whichWords, type Line }
 import { Guard } from "./guard.ts";
 import { bytesIn, isGzip, packed, unpacked } from "./gzip.ts";
 import { isStoredAcl, withEarlyAcls } from "./lostAccess.ts";
+import { isFixed } from "./marks.ts";
 import { bytesMax, findChanged, readZnodes, tooMuch, ZnodeMap, znodesMax } from "./readZnodes.ts";
-import type { Work } from "./work.ts";
+import { hasChroot, type Work } from "./work.ts";
 import { planChanges } from "./writeSteps.ts";
 
 /** Bytes and text for the lines of an export, by the means of a browser. */
@@ -52,7 +53,9 @@ export function exportChore(paths: readonly string[]): Chore {
     look: "Export",
     fields: (
       <>
-        <p>Downloads the subtree and its quotas as JSON Lines. {kindsNote}</p>
+        <p>
+          Downloads the subtree {hasChroot() ? "without" : "and"} its quotas as JSON Lines. {kindsNote}
+        </p>
         <Tick name="gzip" words="Compress with gzip" />
       </>
     ),
@@ -97,12 +100,14 @@ export function importChore(): Chore {
       <label>
         Export file (JSON Lines, plain or gzip)
         <input type="file" name="file" required />
-        <small class="faint">Only the paths in the file are created or updated.</small>
+        <small class="faint">Only the paths in the file and their missing parents are written.</small>
       </label>
     ),
     async plan(form, work) {
       const wanted = await wantedBy(work, form.get("file"));
       const names = (path: string): string[] => wanted.tree.namesAt(path);
+      if (hasChroot() && wanted.tree.namesAt(quotaRoot).length > 0)
+        throw new Error("The file has quotas, which cannot be imported under a chroot");
       const present = await readZnodes(work, ["/"], { depth: "data", names });
       const changes = withEarlyAcls(
         await work.gather(changesTo(wanted, present)),
@@ -110,6 +115,14 @@ export function importChore(): Chore {
         await work.identities(),
       );
       const { lines, steps } = await planChanges(work, changes, new Guard(present.all));
+      const ephemeral = [...present.all].filter(([, { kind }]) => kind === "normal").map(([path]) => path);
+      const parents = changes
+        .filter(({ kind, path }) => kind === "create" && wanted.isOnlyWay(path) && !isFixed(path))
+        .map(({ path }) => path);
+      lines.push(
+        ...listPaths("# will stay ephemeral, and be deleted with the owner's session", ephemeral, "warning"),
+        ...listPaths("# that the file omits will be open to everyone", parents, "warning"),
+      );
       if (steps.length === 0) lines.push({ text: "Nothing to change." });
       const finish = async (now: Work): Promise<Line[]> => {
         const closed: string[] = [];

@@ -20,6 +20,9 @@ export const lanes = 100;
 
 const isUp = (state?: string): boolean => state === "connected" || state === "read-only";
 
+/** Under a chroot, quotas are out of reach, and `/zookeeper` is an ordinary znode. */
+export const hasChroot = (): boolean => (place.peek().gateway?.chroot ?? "") !== "";
+
 /** Adds the chroot of `zabra console` to the paths of a request, which the raw session does not do. */
 function withChroot<T extends object>(request: T): T {
   const chroot = place.peek().gateway?.chroot ?? "";
