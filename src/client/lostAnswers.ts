@@ -54,10 +54,10 @@ export async function createFolder(
   zk: ZooKeeper,
   path: string,
   mode: "container" | "persistent",
-  { acl, signal }: CreateOptions,
+  { acl, parents = true, signal }: CreateOptions,
 ): Promise<void> {
   try {
-    await again(zk, () => zk.create(path, "", { mode, acl, parents: true, signal }), signal);
+    await again(zk, () => zk.create(path, "", { mode, acl, parents, signal }), signal);
   } catch (error) {
     // NoNode: a container above it was just deleted, and the caller retries.
     if (error instanceof NodeExistsError || error instanceof NoNodeError) return;

@@ -137,7 +137,12 @@ export class QueuePlace {
         if (error instanceof ConnectionLossError && --tries > 0) continue;
         if (!(error instanceof NoNodeError)) throw error;
         if (above !== undefined) await createFolder(this.#zk, above, "container", { acl, signal });
-        await createFolder(this.#zk, this.#folder, "container", { acl, signal });
+        // If the server has just deleted the container above, `parents` would make it a persistent znode.
+        await createFolder(this.#zk, this.#folder, "container", {
+          acl,
+          parents: above === undefined,
+          signal,
+        });
       }
     }
   }
