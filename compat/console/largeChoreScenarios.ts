@@ -8,12 +8,17 @@ import { rowOf, visit, type Scenario } from "./scenario.ts";
 
 const childrenCount = 20_000;
 
+/** Waits for the held request, which may follow tens of thousands of reads. */
+async function untilHeld(page: Page): Promise<void> {
+  await page.evaluate("new Promise(function look(done) { isHeld ? done() : setTimeout(look, 50, done) })");
+}
+
 /**
  * Lets the page go on up to a held request, then traces what follows. A trace of all requests of a large chore
  * has more than 500 MB, and its long tasks come at the ends of a reading.
  */
 async function quickFromHeld(page: Page, what: string, rest: () => Promise<void>): Promise<void> {
-  await page.evaluate("new Promise(function look(done) { isHeld ? done() : setTimeout(look, 50, done) })");
+  await untilHeld(page);
   await staysQuick(page, what, async () => {
     await page.evaluate("release()");
     await rest();
@@ -46,6 +51,7 @@ const scenarios: readonly Scenario[] = [
       await quickFromHeld(page, "the plan and the writes of a copy", async () => {
         await atRequest(page, OpCode.multi, 1, "held");
         await push(page, "Copy 20,001 znodes");
+        await untilHeld(page);
         await meanwhile(page, () => push(page, "Stop"));
         await says(page, "Stopped");
         const written = (await zk.countBelow("/wide2")) + 1;
