@@ -1,5 +1,5 @@
 import { toHexString } from "../../protocol/longs.ts";
-import { untilGone } from "./changedPaths.ts";
+import { until } from "./changedPaths.ts";
 import type { Data } from "./createForm.ts";
 import { again, childOf, createFolder, namesIn, newMark, remove, triesFor } from "./lostAnswers.ts";
 import type { AclOptions } from "./recipeCall.ts";
@@ -20,14 +20,18 @@ export function placesIn(children: readonly string[]): string[] {
   return children.filter((name) => numbered.test(name)).sort((a, b) => numberOf(a) - numberOf(b));
 }
 
-/** The marks of each session's lock nodes that are waiting or held. */
-const activeMarks = new WeakMap<ZooKeeper, Set<string>>();
+/** The marks of each session's lock nodes that are waiting or held, with the paths seen after reconnects. */
+const activeMarks = new WeakMap<ZooKeeper, Map<string, Set<string>>>();
 
 async function deleteReleased(zk: ZooKeeper, ephemerals: Promise<readonly string[]>): Promise<void> {
   const ownName = new RegExp(`/(_c_${toHexString(zk.session.id)}-\\d+-[^/]+)\\d{10}$`);
   for (const path of await ephemerals) {
     const mark = ownName.exec(path)?.[1];
-    if (mark !== undefined && activeMarks.get(zk)?.has(mark) !== true) await remove(zk, path);
+    if (mark === undefined) continue;
+    // This may be a restored duplicate, but also the node that is held, so only `leave` may delete it.
+    const seen = activeMarks.get(zk)?.get(mark);
+    if (seen === undefined) await remove(zk, path);
+    else seen.add(path);
   }
 }
 
@@ -56,6 +60,8 @@ export class QueuePlace {
   #name: string | null = null;
   /** True if there may be others. */
   #isUncertain = false;
+  /** The paths with this mark that the session owned after a reconnect. */
+  readonly #seenPaths = new Set<string>();
 
   constructor(zk: ZooKeeper, folder: string, form: PlaceForm = {}) {
     this.#zk = zk;
@@ -71,7 +77,12 @@ export class QueuePlace {
       const { path, before } = await this.look(signal);
       const nearest = before.findLast(this.#form.waitsFor ?? (() => true));
       if (nearest === undefined) return path;
-      await untilGone(this.#zk, this.#pathOf(nearest), signal);
+      // List again after any event, because a restore can bring back a duplicate that blocks the others.
+      const [zk, watched] = [this.#zk, this.#pathOf(nearest)];
+      let checks = 0;
+      const hasChanged = async (): Promise<boolean> =>
+        checks++ > 0 || (await withRetries(zk).exists(watched, { signal })) === null;
+      await until(zk, [watched], signal, hasChanged);
     }
   }
 
@@ -102,8 +113,10 @@ export class QueuePlace {
         const names = await again(zk, () => namesIn(zk, this.#folder, undefined));
         for (const name of names) if (name.startsWith(this.#mark)) await remove(zk, this.#pathOf(name));
       } else if (this.#name !== null) {
-        await remove(zk, this.#pathOf(this.#name));
+        this.#seenPaths.add(this.#pathOf(this.#name));
       }
+      for (const path of this.#seenPaths) await remove(zk, path);
+      this.#seenPaths.clear();
     } catch (error) {
       // The znodes have gone with the session.
       if (!(error instanceof SessionExpiredError)) throw error;
@@ -117,7 +130,10 @@ export class QueuePlace {
   }
 
   async #enter(signal: AbortSignal | undefined): Promise<void> {
-    activeMarks.set(this.#zk, (activeMarks.get(this.#zk) ?? new Set<string>()).add(this.#mark));
+    activeMarks.set(
+      this.#zk,
+      (activeMarks.get(this.#zk) ?? new Map<string, Set<string>>()).set(this.#mark, this.#seenPaths),
+    );
     cleanUpAfterReconnect(this.#zk, deleteReleased);
     const path = this.#pathOf(this.#mark);
     const { data = "", above, acl } = this.#form;
