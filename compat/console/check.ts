@@ -55,16 +55,16 @@ async function main(words: readonly string[]): Promise<void> {
     if (!scenarios.some(isChosen)) continue;
     // Each file has its own server, so that it does not see the znodes of other files.
     const server = await ConsoleServer.create();
-    const zk = await server.connect();
     for (const scenario of scenarios.filter(isChosen)) {
+      const zk = await server.connect();
       const start = Date.now();
       const fault = await play(scenario, browser, { server, zk });
       const line = `${scenario.title} (${Date.now() - start} ms)`;
       process.stdout.write(fault === null ? `ok ${line}\n` : `FAIL ${line}\n${fault}\n`);
       if (fault === null) passed += 1;
       else failed += 1;
+      await zk.close();
     }
-    await zk.close();
     await server.remove();
   }
   await browser.close();

@@ -48,17 +48,22 @@ const scenarios: readonly Scenario[] = [
       await typeInto(page, page.getByLabel("New path"), "/wide2");
       await atRequest(page, OpCode.getData, childrenCount - 200, "held");
       await page.keyboard.press("Enter");
-      await quickFromHeld(page, "the plan and the writes of a copy", async () => {
-        await atRequest(page, OpCode.multi, 1, "held");
-        await push(page, "Copy 20,001 znodes");
-        await untilHeld(page);
+      await quickFromHeld(page, "the plan of a copy", () =>
+        page.getByRole("button", { name: "Copy 20,001 znodes" }).waitFor(),
+      );
+      await atRequest(page, OpCode.multi, 0, "held");
+      await push(page, "Copy 20,001 znodes");
+      await untilHeld(page);
+      await staysQuick(page, "one transaction of a copy", async () => {
         await meanwhile(page, () => push(page, "Stop"));
         await says(page, "Stopped");
-        const written = (await zk.countBelow("/wide2")) + 1;
-        await says(page, `Applied: create ${written.toLocaleString("en")} znodes`);
-        await push(page, "Resume");
-        await says(page, "Copied /wide to");
-        equal(await zk.countBelow("/wide2"), childrenCount);
+      });
+      const written = (await zk.countBelow("/wide2")) + 1;
+      await says(page, `Applied: create ${written.toLocaleString("en")} znodes`);
+      await push(page, "Resume");
+      await says(page, "Copied /wide to");
+      equal(await zk.countBelow("/wide2"), childrenCount);
+      await staysQuick(page, "selecting 20,000 children", async () => {
         await visit(stage, "tree/wide2/n00000");
         await press(page, rowOf(page, "n00000"), "ControlOrMeta+a");
         await page.getByText("20,000 selected").waitFor();
@@ -69,7 +74,9 @@ const scenarios: readonly Scenario[] = [
       await atRequest(page, OpCode.multi, 3, "held");
       await push(page, "Delete 20,000 znodes");
       await quickFromHeld(page, "the end of a deletion", () => dialogOf(page).waitFor({ state: "detached" }));
-      equal(await zk.countBelow("/wide2"), 0);
+      // Parsing the last trace can block this process for longer than the session timeout.
+      await using fresh = await stage.server.connect();
+      equal(await fresh.countBelow("/wide2"), 0);
     },
   },
   {
