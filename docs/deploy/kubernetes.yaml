@@ -36,7 +36,9 @@ metadata:
   name: zookeeper
   labels: { app: zookeeper }
 spec:
-  maxUnavailable: 1
+  # Kubernetes rounds up, so this is at least a majority at every size. It allows no eviction with one or two servers,
+  # and one at a time with three to five.
+  minAvailable: 66%
   selector:
     matchLabels: { app: zookeeper }
 ---

@@ -1,91 +1,150 @@
+# `helm upgrade --reuse-values` ignores the defaults of a newer chart, so the templates repeat the defaults of the
+# values that the schema does not require.
+
 image:
-  # The image that you have built and pushed (docs/deploy/Dockerfile).
+  # Optional prefix of the repository, such as registry.example.com.
+  registry: ""
+  # The image that you built and pushed (docs/deploy/Dockerfile).
   repository: zabra
-  # Empty: the version of a released chart, and "latest" in a checkout.
+  # Defaults to the chart's appVersion, or "latest" in a checkout.
   tag: ""
+  # Pins the image, such as sha256:0123... Takes precedence over the tag.
+  digest: ""
   pullPolicy: IfNotPresent
-  # Names of Secrets.
+  # Secret names. Added to imagePullSecrets.
   pullSecrets: []
+# Such as [{ name: registry }].
+imagePullSecrets: []
 
-# Three servers survive the loss of one, five the loss of two. It may change at any time.
+# Values shared with a parent chart. This chart reads imageRegistry and imagePullSecrets.
+global: {}
+
+# Resources are named after the release. Set these three values at installation only: the servers' addresses
+# depend on them, and the volume names depend on the first two.
+nameOverride: ""
+fullnameOverride: ""
+clusterDomain: cluster.local
+
+# Added to every resource. commonLabels are also added to pods, but never to selectors or volume claims.
+commonLabels: {}
+commonAnnotations: {}
+
+# Three servers tolerate one failure, and five tolerate two. Two servers tolerate none. You can change it at any time.
 replicas: 3
+# How long a new pod must be ready before a rolling update continues.
+minReadySeconds: 0
+# RollingUpdate, or OnDelete if you want to replace the pods yourself.
+updateStrategy:
+  type: RollingUpdate
 
-# Kubernetes does not let these change after the installation.
+# Kubernetes rejects an upgrade that changes these values. See "Enlarging the volumes" in the README.
 storage:
   size: 10Gi
-  # Empty: the default class of the cluster.
+  # Defaults to the cluster's default storage class.
   class: ""
-  # The transaction log has a volume of its own. Every write waits for this disk.
+  # The transaction log has its own volume. Every write waits for this disk.
   logSize: 10Gi
-  # Empty: as above.
+  # Defaults to storage.class.
   logClass: ""
 
 resources:
   requests: { cpu: 500m, memory: 512Mi }
-  # Near the limit, the server refuses growth.
+  # Near the limit, the server rejects writes that add data.
   limits: { memory: 1Gi }
 
-# Keys of zoo.cfg, such as { tickTime: 1000, 4lw.commands.whitelist: "srvr,mntr" }.
+# zoo.cfg settings, such as { tickTime: 1000, 4lw.commands.whitelist: "srvr,mntr" }.
 config: {}
 
-# One of `secret` and `issuer` turns TLS on: for clients, between the servers, and for the AdminServer.
+# The Service for clients. NodePort and LoadBalancer expose only the client ports, not the AdminServer.
+service:
+  type: ClusterIP
+  # The plaintext client port. TLS is always on 2281.
+  port: 2181
+  annotations: {}
+  labels: {}
+  loadBalancerClass: ""
+  loadBalancerSourceRanges: []
+  externalTrafficPolicy: ""
+
+# Set either `secret` or `issuer` to enable TLS for clients, between servers, and for the AdminServer.
 tls:
   # A Secret with tls.key, tls.crt and ca.crt.
   secret: ""
-  # An issuer of cert-manager, such as { name: our-authority, kind: ClusterIssuer }.
+  # A cert-manager issuer, such as { name: our-ca, kind: ClusterIssuer }.
   issuer: {}
-  # Whether clients show a certificate of the same authority: need, want or none.
+  # Whether clients must present a certificate from the same CA: need, want or none.
   clientAuth: need
-  # Keeps port 2181 open beside 2281, while clients move to TLS.
+  # Keeps port 2181 open in addition to 2281 while clients migrate to TLS.
   plainPort: false
 
 logins:
-  # A Secret whose keys are users, and whose values are their passwords (SASL DIGEST-MD5).
+  # A Secret that maps user names to passwords (SASL DIGEST-MD5).
   secret: ""
-  # With such a Secret: turns away clients that have neither a password nor a certificate.
+  # With that Secret, rejects clients that have neither a password nor a certificate.
   required: true
-  # A Secret with the key "password" for the user super, who may do everything. Empty: the chart makes one.
+  # A Secret with the key "password" for the superuser. By default, the chart generates one.
   superSecret: ""
 
 metrics:
-  # For Prometheus, on port 7000.
+  # Serves Prometheus metrics on port 7000.
   enabled: true
-  # Needs the Prometheus Operator. The labels are those by which your Prometheus selects.
+  # Requires the Prometheus Operator. Set the labels that your Prometheus selects.
   serviceMonitor: { enabled: false, labels: {} }
 
-# The web page, by kubectl port-forward.
+# The web console. Reach it with kubectl port-forward.
 console:
   enabled: false
 
-# A drain takes one server at a time.
+# Blocks evictions that would break the quorum. With one or two servers, it blocks every eviction.
 disruptionBudget:
   enabled: true
 
-# How servers are kept apart: preferred, required or none.
+# Spreads the servers across nodes and zones: preferred, required or none.
 spread:
   nodes: preferred
   zones: preferred
-
-# The ports between servers are for the servers alone, and the AdminServer for them and their backups.
-networkPolicy:
-  enabled: true
-  # Who may reach the ports for clients, and that of the metrics, as `from` of a NetworkPolicy. Empty: everybody.
-  clients: []
-  metrics: []
-
-backup:
-  # A PersistentVolumeClaim of yours, which outlives the release. It turns backups on.
-  claim: ""
-  schedule: "17 * * * *"
-  keep: 48
-
-clusterDomain: cluster.local
-podLabels: {}
-podAnnotations: {}
+# affinity.podAntiAffinity replaces spread.nodes. Jobs use only affinity.nodeAffinity.
+affinity: {}
+# Replaces spread.zones. A constraint without a labelSelector selects the servers.
+topologySpreadConstraints: []
 nodeSelector: {}
 tolerations: []
 priorityClassName: ""
-# OpenShift chooses the numbers itself: set the three to null.
+schedulerName: ""
+runtimeClassName: ""
+dnsConfig: {}
+hostAliases: []
+
+# Restricts the quorum and election ports to the servers, and the AdminServer to the servers and their jobs.
+networkPolicy:
+  enabled: true
+  # Who can reach the client ports and the metrics port, as the `from` list of a NetworkPolicy. Empty allows everyone.
+  clients: []
+  metrics: []
+
+# Scaling requires the token and the Role. An ensemble of fixed size runs without them.
+serviceAccount:
+  create: true
+  # Defaults to the name of the StatefulSet, or to "default" if create is false.
+  name: ""
+  annotations: {}
+  automount: true
+rbac:
+  create: true
+
+backup:
+  # An existing PersistentVolumeClaim, which outlives the release. Setting it enables backups.
+  claim: ""
+  schedule: "17 * * * *"
+  keep: 48
+  # For the pods of the backup and restore jobs. If unset, the jobs use the servers' podLabels and podAnnotations.
+  # podLabels: {}
+  # podAnnotations: {}
+
+podLabels: {}
+podAnnotations: {}
+
+# On OpenShift, which assigns the IDs itself, set runAsUser, runAsGroup and fsGroup to null.
 podSecurityContext:
   runAsNonRoot: true
   runAsUser: 1000
@@ -93,3 +152,14 @@ podSecurityContext:
   fsGroup: 1000
   fsGroupChangePolicy: OnRootMismatch
   seccompProfile: { type: RuntimeDefault }
+# Merged over the containers' defaults: no privilege escalation, no capabilities, and a read-only root file system.
+# containerSecurityContext is accepted as an alias.
+securityContext: {}
+
+# Added to the servers' pods, in the Kubernetes format. Put JVM flags in SERVER_JVMFLAGS.
+extraEnv: []
+extraEnvFrom: []
+extraVolumes: []
+extraVolumeMounts: []
+extraInitContainers: []
+extraContainers: []

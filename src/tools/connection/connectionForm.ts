@@ -65,7 +65,7 @@ const flags: Readonly<Record<string, (form: ConnectionForm) => void>> = {
 };
 
 /** What `--help` of a tool says about these options. */
-export const connectionHelp = `  --server <list>         host:port[,host:port...][/path]; localhost:2181 by default
+export const connectionHelp = `  --server <list>         host:port[,host:port...][/path]; $ZABRA_CONNECT_STRING or localhost:2181 by default
   --timeout <ms>          session timeout; 30000 by default
   --read-only             also take a server that is cut off from the others
   --tls                   speak TLS; trusts what Node trusts, or --ca

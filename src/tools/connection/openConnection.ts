@@ -9,8 +9,8 @@ import { readClientTls } from "./clientTls.ts";
 import type { ConnectionForm } from "./connectionForm.ts";
 import { explainConnection, NoServerError } from "./explainConnection.ts";
 
-/** Where a server is that nobody has named. */
-export const serverDefault = "localhost:2181";
+/** The connect string if no option gives one. The Helm chart sets the variable in TLS-only pods. */
+export const serverDefault = process.env["ZABRA_CONNECT_STRING"] || "localhost:2181";
 
 /** Reads the files that a form names. Throws a `ZabraError` for one that cannot be used. */
 export function connectOptions(form: ConnectionForm): ConnectOptions {

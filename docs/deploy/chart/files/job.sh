@@ -9,7 +9,7 @@ if [ -d /tls ]; then
   web=https port=2281
 fi
 if [ "$0" = backup ]; then
-  exec zabra backup "/backups/$SERVICE" --from "$web://$SERVICE:8080" --gzip --keep "$KEEP" "$@"
+  exec zabra backup "/backups/$SERVICE" --from "$web://$HOST:8080" --gzip --keep "$KEEP" "$@"
 fi
 if [ -z "${BACKUP:-}" ]; then
   echo "nothing is restored: set BACKUP to one of these, and ZNODE if only a part is to come back"
@@ -21,4 +21,4 @@ if [ -n "${HAS_LOGINS:-}" ]; then
     org.apache.zookeeper.server.auth.DigestLoginModule "$(sha256sum </super/password | cut -c-64)" >/conf/jaas.conf
   set -- "$@" -Djava.security.auth.login.config=/conf/jaas.conf
 fi
-exec zabra restore "/backups/$BACKUP" --path "${ZNODE:-/}" --server "$SERVICE:$port" --yes "$@"
+exec zabra restore "/backups/$BACKUP" --path "${ZNODE:-/}" --server "$HOST:$port" --yes "$@"

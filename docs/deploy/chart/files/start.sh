@@ -20,5 +20,10 @@ if [ -d /logins ]; then
     done
     printf '"user_zabra-restore"="%s"; };\n' "$(sha256sum </super/password | cut -c-64)"
   } >/conf/jaas.conf
+  # In a file, so that extraEnv and extraEnvFrom can set the variable and `zabra doctor` still finds the property.
+  printf '%s\n' 'SERVER_JVMFLAGS="${SERVER_JVMFLAGS:-} -Dchart.dollar=\$"' >/conf/zookeeper-env.sh
+  # For zkCli.sh in this pod.
+  printf 'Client { %s required username="zabra-restore" password="%s"; };\n' \
+    org.apache.zookeeper.server.auth.DigestLoginModule "$(sha256sum </super/password | cut -c-64)" >/conf/client-jaas.conf
 fi
 exec /docker-entrypoint.sh zkServer.sh start-foreground

@@ -57,7 +57,7 @@ zabra.console: true
 {{- $lines := list }}
 {{- range $key, $value := $keys }}
 {{- /* As JSON, a million is not 1e+06. Blanks would end a line of ZOO_CFG_EXTRA, and Kubernetes would expand $(NAME). */}}
-{{- $text := kindIs "string" $value | ternary $value (toJson $value) | replace "\\" "\\\\" | replace " " "\\u0020" | replace "$" "$$" }}
+{{- $text := kindIs "string" $value | ternary $value (toJson $value) | replace "\\" "\\\\" | replace " " "\\u0020" | replace "\t" "\\t" | replace "$" "$$" }}
 {{- if hasKey $variables $key }}
 - { name: {{ get $variables $key }}, value: {{ quote $text }} }
 {{- else }}
@@ -67,4 +67,47 @@ zabra.console: true
 - name: ZOO_CFG_EXTRA
   value: >-
     {{- join "\n" $lines | nindent 4 }}
+{{- end }}
+
+{{/* The flags with which zkCli.sh and the other client commands in a server's pod authenticate to that server. */}}
+{{- define "zabra.clientFlags" -}}
+{{- $isTlsOnly := not (include "zabra.isPlain" .) }}
+{{- if $isTlsOnly }} -Dzookeeper.client.secure=true -Dzookeeper.ssl.keyStore.location=/conf/keys.pem
+{{- "" }} -Dzookeeper.ssl.trustStore.location=/tls/ca.crt -Dzookeeper.ssl.trustStore.type=PEM
+{{- end }}
+{{- $usesCertificate := and $isTlsOnly (ne .Values.tls.clientAuth "none") }}
+{{- if and .Values.logins.secret .Values.logins.required (not $usesCertificate) }} -Djava.security.auth.login.config=/conf/client-jaas.conf
+{{- end }}
+{{- end }}
+
+{{/* The variables for client commands, and extraEnv. Kubernetes rejects or silently drops a duplicate variable. */}}
+{{- define "zabra.extraEnv" -}}
+{{- $reserved := list "ZABRA_STATEFULSET" "ZABRA_MEMBER_ADDRESS" "ZABRA_POD" "ZABRA_CONNECT_STRING" "ZOO_SERVERS" "ZOO_MY_ID"
+  "ZOO_SUPER_PASSWORD" "ZOO_SUPER_PASSWORD_FILE" "ZOO_CONF_DIR" "ZOO_DATA_DIR" "ZOO_DATA_LOG_DIR" }}
+{{- range include "zabra.config" . | fromYamlArray }}
+{{- $reserved = append $reserved .name }}
+{{- end }}
+{{- if not (include "zabra.isPlain" .) }}
+# Unlike localhost, the pod's own name is in every certificate.
+- { name: ZABRA_POD, valueFrom: { fieldRef: { fieldPath: metadata.name } } }
+- { name: ZABRA_CONNECT_STRING, value: "$(ZABRA_POD).{{ include "zabra.domain" . }}:2281" }
+{{- end }}
+{{- $clientFlags := include "zabra.clientFlags" . | trim }}
+{{- range .Values.extraEnv }}
+{{- if has .name $reserved }}
+{{- fail (printf "extraEnv has the variable %s, which the chart sets: remove it, and put zoo.cfg settings in config" .name) }}
+{{- end }}
+{{- $variable := . }}
+{{- if and $clientFlags (eq .name "CLIENT_JVMFLAGS") }}
+{{- if .valueFrom }}
+{{- fail "extraEnv sets CLIENT_JVMFLAGS with valueFrom, so the chart cannot add its own flags: use value" }}
+{{- end }}
+{{- $variable = dict "name" .name "value" (printf "%s %s" $clientFlags (.value | default "")) }}
+{{- $clientFlags = "" }}
+{{- end }}
+- {{ toJson $variable }}
+{{- end }}
+{{- with $clientFlags }}
+- { name: CLIENT_JVMFLAGS, value: {{ quote . }} }
+{{- end }}
 {{- end }}

@@ -1,8 +1,12 @@
-{{/* The name of the release names all that it has, so that a release "zookeeper" is reached at zookeeper:2181. */}}
+{{/* Resources are named after the release, so that clients reach a release "zookeeper" at zookeeper:2181. */}}
 {{- define "zabra.name" -}}
 {{- $name := .Chart.IsRoot | ternary .Release.Name (printf "%s-%s" .Release.Name .Chart.Name) }}
+{{- with .Values.nameOverride }}
+{{- $name = contains . $.Release.Name | ternary $.Release.Name (printf "%s-%s" $.Release.Name .) }}
+{{- end }}
+{{- $name = .Values.fullnameOverride | default $name }}
 {{- if not (regexMatch "^[a-z][a-z0-9-]{0,43}$" $name) }}
-{{- fail (printf "the name %s cannot name a Service and its jobs: begin with a letter, and use at most 44 letters, digits and dashes" $name) }}
+{{- fail (printf "the name %s cannot name a Service and its jobs: begin with a letter, and use at most 44 letters, digits and dashes, or set fullnameOverride" $name) }}
 {{- end }}
 {{- $name }}
 {{- end }}
@@ -13,7 +17,7 @@
 {{- end }}
 
 {{- define "zabra.release" -}}
-app.kubernetes.io/name: {{ .Chart.Name }}
+app.kubernetes.io/name: {{ .Values.nameOverride | default .Chart.Name | quote }}
 app.kubernetes.io/instance: {{ quote .Release.Name }}
 {{- end }}
 
@@ -22,9 +26,18 @@ app.kubernetes.io/instance: {{ quote .Release.Name }}
 app.kubernetes.io/component: server
 {{- end }}
 
-{{- define "zabra.labels" -}}
-{{ include "zabra.release" . }}
-app.kubernetes.io/managed-by: {{ .Release.Service }}
+{{/*
+The labels and annotations of a resource. Takes a list: the context, and optionally a dictionary with the resource's
+own `labels` and `annotations`. Users cannot override the labels that selectors depend on.
+*/}}
+{{- define "zabra.metadata" -}}
+{{- $ := first . }}
+{{- $own := rest . | first | default dict }}
+{{- $labels := set (include "zabra.release" $ | fromYaml) "app.kubernetes.io/managed-by" $.Release.Service -}}
+labels: {{- merge $labels ($own.labels | default dict) ($.Values.commonLabels | default dict) | toYaml | nindent 2 }}
+{{- with merge (dict) ($own.annotations | default dict) ($.Values.commonAnnotations | default dict) }}
+annotations: {{- toYaml . | nindent 2 }}
+{{- end }}
 {{- end }}
 
 {{/* Empty without TLS. */}}
@@ -47,41 +60,75 @@ app.kubernetes.io/managed-by: {{ .Release.Service }}
 {{ .Values.logins.superSecret | default (printf "%s-super" (include "zabra.name" .)) }}
 {{- end }}
 
-{{/* What servers and jobs have in common. The first one takes a list: the context and the component. */}}
+{{- define "zabra.serviceAccount" -}}
+{{- $isCreated := ne (toString (.Values.serviceAccount).create) "false" }}
+{{- (.Values.serviceAccount).name | default ($isCreated | ternary (include "zabra.name" .) "default") }}
+{{- end }}
+
+{{/* The Service with the standard ports and the AdminServer. A customized client Service needs a second one. */}}
+{{- define "zabra.internalService" -}}
+{{- $isClusterIp := eq ((.Values.service).type | default "ClusterIP") "ClusterIP" }}
+{{- $isStandardPort := eq ((.Values.service).port | default 2181 | int) 2181 }}
+{{- include "zabra.name" . }}{{ if not (and $isClusterIp $isStandardPort) }}-internal{{ end }}
+{{- end }}
+
+{{/* Takes a list: the context and the component. Jobs without labels or annotations of their own use the servers'. */}}
 {{- define "zabra.podMetadata" -}}
 {{- $ := first . }}
+{{- $values := pick $.Values "podLabels" "podAnnotations" }}
+{{- if ne (last .) "server" }}
+{{- range $key, $value := pick $.Values.backup "podLabels" "podAnnotations" }}
+{{- $_ := set $values $key $value }}
+{{- end }}
+{{- end }}
 {{- $own := set (include "zabra.release" $ | fromYaml) "app.kubernetes.io/component" (last .) -}}
-labels: {{- merge $own ($.Values.podLabels | default dict) | toYaml | nindent 2 }}
-{{- with $.Values.podAnnotations }}
+labels: {{- merge $own ($values.podLabels | default dict) ($.Values.commonLabels | default dict) | toYaml | nindent 2 }}
+{{- with $values.podAnnotations }}
 annotations: {{- toYaml . | nindent 2 }}
 {{- end }}
 {{- end }}
 
+{{/* The pod settings that servers and jobs share. */}}
 {{- define "zabra.pod" -}}
+serviceAccountName: {{ include "zabra.serviceAccount" . | quote }}
 # Otherwise Kubernetes sets variables such as ZOOKEEPER_PORT.
 enableServiceLinks: false
 securityContext: {{- toYaml .Values.podSecurityContext | nindent 2 }}
-{{- with .Values.image.pullSecrets }}
-imagePullSecrets:
-  {{- range . }}
-  - name: {{ quote . }}
-  {{- end }}
+{{- $secrets := list }}
+{{- range concat ((.Values.global).imagePullSecrets | default list) (.Values.imagePullSecrets | default list) .Values.image.pullSecrets }}
+{{- $secrets = append $secrets (kindIs "string" . | ternary (dict "name" .) .) }}
 {{- end }}
-{{- range $key := list "nodeSelector" "tolerations" "priorityClassName" }}
+{{- with $secrets }}
+imagePullSecrets: {{- uniq . | toYaml | nindent 2 }}
+{{- end }}
+{{- range $key := list "nodeSelector" "tolerations" "priorityClassName" "schedulerName" "runtimeClassName" "dnsConfig" "hostAliases" }}
 {{- with get $.Values $key }}
 {{ $key }}: {{- toYaml . | nindent 2 }}
 {{- end }}
 {{- end }}
 {{- end }}
 
+{{/* global.imageRegistry does not apply to a repository that already starts with a registry host. */}}
+{{- define "zabra.image" -}}
+{{- $image := .Values.image }}
+{{- $registry := $image.registry }}
+{{- if not (regexMatch "^(localhost|[^/]*[.:][^/]*)/" $image.repository) }}
+{{- $registry = (.Values.global).imageRegistry | default $registry }}
+{{- end }}
+{{- with $registry }}{{ trimSuffix "/" . }}/{{ end }}
+{{- $image.repository }}
+{{- with $image.digest }}@{{ . }}{{ else }}:{{ $image.tag | default .Chart.AppVersion | default "latest" }}{{ end }}
+{{- end }}
+
 {{- define "zabra.container" -}}
-image: {{ printf "%s:%s" .Values.image.repository (.Values.image.tag | default .Chart.AppVersion | default "latest") | quote }}
+{{- $context := dict "allowPrivilegeEscalation" false "readOnlyRootFilesystem" true "capabilities" (dict "drop" (list "ALL")) }}
+{{- range list .Values.securityContext .Values.containerSecurityContext }}
+{{- $context = mergeOverwrite $context (. | default dict | deepCopy) }}
+{{- end -}}
+image: {{ include "zabra.image" . | quote }}
 imagePullPolicy: {{ .Values.image.pullPolicy }}
 resources: {{- toYaml .Values.resources | nindent 2 }}
-securityContext:
-  allowPrivilegeEscalation: false
-  readOnlyRootFilesystem: true
-  capabilities: { drop: [ALL] }
+securityContext: {{- toYaml $context | nindent 2 }}
 {{- end }}
 
 {{- define "zabra.volumes" -}}
@@ -98,5 +145,13 @@ securityContext:
     secretName: {{ quote . }}
     # If one is missing, the pod's events name it.
     items: [{ key: tls.key, path: tls.key }, { key: tls.crt, path: tls.crt }, { key: ca.crt, path: ca.crt }]
+{{- end }}
+{{- end }}
+
+{{/* Empty if the ensemble tolerates a failure, or is stopped. */}}
+{{- define "zabra.sizeWarning" -}}
+{{- if has (int .Values.replicas) (list 1 2) -}}
+WARNING: with replicas={{ .Values.replicas }}, the ensemble tolerates no failure: every restart or upgrade is an outage
+{{- if .Values.disruptionBudget.enabled }}, and the disruption budget blocks node drains{{ end }}. Use replicas=3.
 {{- end }}
 {{- end }}

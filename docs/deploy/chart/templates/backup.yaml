@@ -8,7 +8,7 @@ apiVersion: batch/v1
 kind: CronJob
 metadata:
   name: {{ $name }}-{{ $job }}
-  labels: {{- include "zabra.labels" . | nindent 4 }}
+  {{- include "zabra.metadata" (list .) | nindent 2 }}
 spec:
   {{- if eq $job "backup" }}
   schedule: {{ quote .Values.backup.schedule }}
@@ -30,12 +30,17 @@ spec:
           restartPolicy: Never
           automountServiceAccountToken: false
           {{- include "zabra.pod" . | nindent 10 }}
+          {{- with (.Values.affinity).nodeAffinity }}
+          affinity:
+            nodeAffinity: {{- toYaml . | nindent 14 }}
+          {{- end }}
           containers:
             - name: {{ $job }}
               {{- include "zabra.container" . | nindent 14 }}
               command: [sh, -c, {{ .Files.Get "files/job.sh" | quote }}, {{ $job }}]
               env:
                 - { name: SERVICE, value: {{ quote $name }} }
+                - { name: HOST, value: {{ include "zabra.internalService" . | quote }} }
                 - { name: KEEP, value: {{ quote .Values.backup.keep }} }
                 {{- if .Values.logins.secret }}
                 - { name: HAS_LOGINS, value: "true" }

@@ -3,20 +3,23 @@
 apiVersion: cert-manager.io/v1
 kind: Certificate
 metadata:
-  name: {{ $name }}
-  labels: {{- include "zabra.labels" . | nindent 4 }}
+  name: {{ quote $name }}
+  {{- include "zabra.metadata" (list .) | nindent 2 }}
 spec:
   secretName: {{ include "zabra.tlsSecret" . }}
   issuerRef: {{- toYaml .Values.tls.issuer | nindent 4 }}
-  commonName: {{ $name }}
+  commonName: {{ quote $name }}
   dnsNames:
     - "*.{{ include "zabra.domain" . }}"
     # A server knows one that joins by the name of its address. CoreDNS may give this one.
     - "*.{{ $name }}.{{ .Release.Namespace }}.svc.{{ .Values.clusterDomain }}"
-    - {{ $name }}
+    - {{ quote $name }}
     - {{ $name }}.{{ .Release.Namespace }}
     - {{ $name }}.{{ .Release.Namespace }}.svc
     - {{ $name }}.{{ .Release.Namespace }}.svc.{{ .Values.clusterDomain }}
+    {{- if ne (include "zabra.internalService" .) $name }}
+    - {{ include "zabra.internalService" . }}
+    {{- end }}
     # For port-forward, and for tools in a server's pod.
     - localhost
   # Servers are clients of each other.

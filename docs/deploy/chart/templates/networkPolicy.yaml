@@ -2,8 +2,8 @@
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
-  name: {{ include "zabra.name" . }}
-  labels: {{- include "zabra.labels" . | nindent 4 }}
+  name: {{ include "zabra.name" . | quote }}
+  {{- include "zabra.metadata" (list .) | nindent 2 }}
 spec:
   podSelector:
     matchLabels: {{- include "zabra.servers" . | nindent 6 }}

@@ -1,26 +1,32 @@
-# Servers read how many of them there are to be, and which pods and volumes exist. They change nothing.
 {{- $name := include "zabra.name" . }}
+{{- $account := .Values.serviceAccount | default dict }}
+{{- if dig "create" true $account }}
 apiVersion: v1
 kind: ServiceAccount
 metadata:
-  name: {{ $name }}
-  labels: {{- include "zabra.labels" . | nindent 4 }}
+  name: {{ include "zabra.serviceAccount" . | quote }}
+  {{- include "zabra.metadata" (list . $account) | nindent 2 }}
+automountServiceAccountToken: {{ dig "automount" true $account }}
+{{- end }}
+{{- if dig "create" true (.Values.rbac | default dict) }}
 ---
+# Servers read the replica count, their peers' pods, and the list of volume claims. They change nothing.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
 metadata:
-  name: {{ $name }}
-  labels: {{- include "zabra.labels" . | nindent 4 }}
+  name: {{ quote $name }}
+  {{- include "zabra.metadata" (list .) | nindent 2 }}
 rules:
-  - { apiGroups: [apps], resources: [statefulsets], resourceNames: [{{ $name }}], verbs: [get] }
+  - { apiGroups: [apps], resources: [statefulsets], resourceNames: [{{ quote $name }}], verbs: [get] }
   - { apiGroups: [""], resources: [pods], verbs: [get] }
   - { apiGroups: [""], resources: [persistentvolumeclaims], verbs: [list] }
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: RoleBinding
 metadata:
-  name: {{ $name }}
-  labels: {{- include "zabra.labels" . | nindent 4 }}
-roleRef: { apiGroup: rbac.authorization.k8s.io, kind: Role, name: {{ $name }} }
+  name: {{ quote $name }}
+  {{- include "zabra.metadata" (list .) | nindent 2 }}
+roleRef: { apiGroup: rbac.authorization.k8s.io, kind: Role, name: {{ quote $name }} }
 subjects:
-  - { kind: ServiceAccount, name: {{ $name }}, namespace: {{ quote .Release.Namespace }} }
+  - { kind: ServiceAccount, name: {{ include "zabra.serviceAccount" . | quote }}, namespace: {{ quote .Release.Namespace }} }
+{{- end }}

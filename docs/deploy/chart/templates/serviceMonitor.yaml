@@ -5,8 +5,9 @@
 apiVersion: monitoring.coreos.com/v1
 kind: ServiceMonitor
 metadata:
-  name: {{ include "zabra.name" . }}
-  labels: {{- merge (dict) .Values.metrics.serviceMonitor.labels (include "zabra.labels" . | fromYaml) | toYaml | nindent 4 }}
+  name: {{ include "zabra.name" . | quote }}
+  {{- $metadata := include "zabra.metadata" (list .) | fromYaml }}
+  {{- mergeOverwrite $metadata (pick .Values.metrics.serviceMonitor "labels") | toYaml | nindent 2 }}
 spec:
   selector:
     matchLabels: {{- include "zabra.release" . | nindent 6 }}

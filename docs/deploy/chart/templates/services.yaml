@@ -1,26 +1,47 @@
+{{- $name := include "zabra.name" . }}
+{{- $internal := include "zabra.internalService" . }}
+{{- $service := .Values.service | default dict }}
+{{- $type := $service.type | default "ClusterIP" }}
+{{- range $current := list $name $internal | uniq }}
+{{- with $ }}
+{{- $isForClients := eq $current $name }}
+---
 apiVersion: v1
 kind: Service
 metadata:
-  name: {{ include "zabra.name" . }}
-  labels: {{- include "zabra.labels" . | nindent 4 }}
+  name: {{ quote $current }}
+  {{- include "zabra.metadata" (list . ($isForClients | ternary $service dict)) | nindent 2 }}
 spec:
+  {{- if and $isForClients (ne $type "ClusterIP") }}
+  type: {{ $type }}
+  {{- range $key := list "loadBalancerClass" "loadBalancerSourceRanges" "externalTrafficPolicy" }}
+  {{- with get $service $key }}
+  {{ $key }}: {{- toYaml . | nindent 4 }}
+  {{- end }}
+  {{- end }}
+  {{- else }}
+  type: ClusterIP
+  {{- end }}
   selector: {{- include "zabra.servers" . | nindent 4 }}
   ports:
     {{- if include "zabra.isPlain" . }}
-    - { name: client, port: 2181 }
+    - { name: client, port: {{ and $isForClients $service.port | default 2181 }}, targetPort: 2181 }
     {{- end }}
     {{- if include "zabra.tlsSecret" . }}
     - { name: tls, port: 2281 }
     {{- end }}
+    {{- if eq $current $internal }}
     - { name: admin, port: 8080 }
+    {{- end }}
+{{- end }}
+{{- end }}
 ---
 # Gives each server a name. Servers must find each other before any of them is ready.
 apiVersion: v1
 kind: Service
 metadata:
   name: {{ include "zabra.name" . }}-members
-  labels: {{- include "zabra.labels" . | nindent 4 }}
-    app.kubernetes.io/component: members
+  {{- include "zabra.metadata" (list . (dict "labels" (dict "app.kubernetes.io/component" "members"))) | nindent 2 }}
 spec:
   clusterIP: None
   publishNotReadyAddresses: true

@@ -2,47 +2,72 @@
 {{- $domain := include "zabra.domain" . }}
 {{- $isTls := include "zabra.tlsSecret" . }}
 {{- $scheme := empty $isTls | ternary "HTTP" "HTTPS" }}
-{{- $selector := dict "matchLabels" (include "zabra.servers" . | fromYaml) | toJson }}
+{{- $selector := dict "matchLabels" (include "zabra.servers" . | fromYaml) }}
+{{- range .Values.extraVolumes }}
+{{- if has .name (list "data" "datalog" "conf" "logs" "super" "tls" "logins") }}
+{{- fail (printf "extraVolumes has a volume named %s, which the chart reserves: rename it" .name) }}
+{{- end }}
+{{- end }}
+{{- range .Values.extraVolumeMounts }}
+{{- if has (clean .mountPath) (list "/data" "/datalog" "/conf" "/logs" "/super" "/tls" "/logins") }}
+{{- fail (printf "extraVolumeMounts has the path %s, which the chart reserves: choose another path" .mountPath) }}
+{{- end }}
+{{- end }}
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
-  name: {{ $name }}
-  labels: {{- include "zabra.labels" . | nindent 4 }}
+  name: {{ quote $name }}
+  {{- include "zabra.metadata" (list .) | nindent 2 }}
 spec:
   serviceName: {{ $name }}-members
   # Nothing in the template depends on it, so that a new number restarts no server.
   replicas: {{ .Values.replicas }}
+  {{- with include "zabra.sizeWarning" . }}
+  # {{ . }}
+  {{- end }}
+  {{- with .Values.minReadySeconds }}
+  minReadySeconds: {{ . }}
+  {{- end }}
   # One server alone never becomes ready, so all start at once. Updates still go one by one.
   podManagementPolicy: Parallel
+  {{- if eq ((.Values.updateStrategy).type | default "") "OnDelete" }}
+  updateStrategy: { type: OnDelete }
+  {{- else }}
   # With a partition, a pod that is deleted during an update comes back as a new one.
   updateStrategy: { type: RollingUpdate, rollingUpdate: { partition: 0 } }
-  selector: {{ $selector }}
+  {{- end }}
+  selector: {{- toYaml $selector | nindent 4 }}
   template:
     metadata:
       {{- include "zabra.podMetadata" (list . "server") | nindent 6 }}
     spec:
-      serviceAccountName: {{ $name }}
+      automountServiceAccountToken: {{ dig "automount" true (.Values.serviceAccount | default dict) }}
       # A server that is scaled away waits until it is no member.
       terminationGracePeriodSeconds: 60
       {{- include "zabra.pod" . | nindent 6 }}
-      {{- if ne .Values.spread.nodes "none" }}
-      affinity:
-        podAntiAffinity:
-          {{- if eq .Values.spread.nodes "required" }}
-          requiredDuringSchedulingIgnoredDuringExecution:
-            - { topologyKey: kubernetes.io/hostname, labelSelector: {{ $selector }} }
-          {{- else }}
-          preferredDuringSchedulingIgnoredDuringExecution:
-            - weight: 100
-              podAffinityTerm: { topologyKey: kubernetes.io/hostname, labelSelector: {{ $selector }} }
-          {{- end }}
+      {{- $affinity := .Values.affinity | default dict | deepCopy }}
+      {{- if not (or $affinity.podAntiAffinity (eq .Values.spread.nodes "none")) }}
+      {{- $term := dict "topologyKey" "kubernetes.io/hostname" "labelSelector" $selector }}
+      {{- $required := dict "requiredDuringSchedulingIgnoredDuringExecution" (list $term) }}
+      {{- $preferred := dict "preferredDuringSchedulingIgnoredDuringExecution" (list (dict "weight" 100 "podAffinityTerm" $term)) }}
+      {{- $_ := set $affinity "podAntiAffinity" (eq .Values.spread.nodes "required" | ternary $required $preferred) }}
       {{- end }}
-      {{- if ne .Values.spread.zones "none" }}
+      {{- with $affinity }}
+      affinity: {{- toYaml . | nindent 8 }}
+      {{- end }}
+      {{- $constraints := .Values.topologySpreadConstraints }}
+      {{- if not (or $constraints (eq .Values.spread.zones "none")) }}
+      {{- $action := eq .Values.spread.zones "required" | ternary "DoNotSchedule" "ScheduleAnyway" }}
+      {{- $constraints = list (dict "topologyKey" "topology.kubernetes.io/zone" "maxSkew" 1 "whenUnsatisfiable" $action) }}
+      {{- end }}
+      {{- with $constraints }}
       topologySpreadConstraints:
-        - topologyKey: topology.kubernetes.io/zone
-          maxSkew: 1
-          whenUnsatisfiable: {{ eq .Values.spread.zones "required" | ternary "DoNotSchedule" "ScheduleAnyway" }}
-          labelSelector: {{ $selector }}
+        {{- range . }}
+        {{- set (deepCopy .) "labelSelector" (.labelSelector | default $selector) | list | toYaml | nindent 8 }}
+        {{- end }}
+      {{- end }}
+      {{- with .Values.extraInitContainers }}
+      initContainers: {{- toYaml . | nindent 8 }}
       {{- end }}
       containers:
         - name: zookeeper
@@ -53,19 +78,20 @@ spec:
             - |
               {{- .Files.Get "files/start.sh" | trim | nindent 14 }}
           env:
-            - { name: ZABRA_STATEFULSET, value: {{ $name }} }
+            - { name: ZABRA_STATEFULSET, value: {{ quote $name }} }
             - { name: ZABRA_MEMBER_ADDRESS, value: "{{ $name }}-{ordinal}.{{ $domain }}:2888:3888" }
-            # Whom a pod without data asks. It is the same for any number of servers.
+            # The servers that a pod without data contacts. The list is the same for any number of replicas.
             - name: ZOO_SERVERS
               value: >-
                 {{- range until 3 }}
                 server.{{ add1 . }}={{ $name }}-{{ . }}.{{ $domain }}:2888:3888
                 {{- end }}
             - { name: ZOO_SUPER_PASSWORD_FILE, value: /super/password }
-            {{- if .Values.logins.secret }}
-            - { name: SERVER_JVMFLAGS, value: -Dchart.dollar=$ }
-            {{- end }}
             {{- include "zabra.config" . | trim | nindent 12 }}
+            {{- include "zabra.extraEnv" . | trim | nindent 12 }}
+          {{- with .Values.extraEnvFrom }}
+          envFrom: {{- toYaml . | nindent 12 }}
+          {{- end }}
           ports:
             {{- if include "zabra.isPlain" . }}
             - { name: client, containerPort: 2181 }
@@ -108,6 +134,12 @@ spec:
             {{- if .Values.logins.secret }}
             - { name: logins, mountPath: /logins }
             {{- end }}
+            {{- with .Values.extraVolumeMounts }}
+            {{- toYaml . | nindent 12 }}
+            {{- end }}
+        {{- with .Values.extraContainers }}
+        {{- toYaml . | nindent 8 }}
+        {{- end }}
       volumes:
         - name: logs
           emptyDir: {}
@@ -115,6 +147,9 @@ spec:
         {{- with .Values.logins.secret }}
         - name: logins
           secret: { secretName: {{ quote . }} }
+        {{- end }}
+        {{- with .Values.extraVolumes }}
+        {{- toYaml . | nindent 8 }}
         {{- end }}
   volumeClaimTemplates:
     {{- with .Values.storage }}

@@ -3,8 +3,8 @@
 apiVersion: v1
 kind: Secret
 metadata:
-  name: {{ $name }}
-  labels: {{- include "zabra.labels" . | nindent 4 }}
+  name: {{ quote $name }}
+  {{- include "zabra.metadata" (list .) | nindent 2 }}
 data:
   # An upgrade keeps the password.
   password: {{ lookup "v1" "Secret" .Release.Namespace $name | dig "data" "password" (randAlphaNum 32 | b64enc) }}
