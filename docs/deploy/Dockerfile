@@ -17,9 +17,9 @@ ENV ZOO_CONF_DIR=/conf \
     ZOO_LOG_DIR=/logs \
     ZOOCFGDIR=/conf \
     PATH=$PATH:/zabra/bin
-# What health checks and scripts for the official image call.
+# What health checks and scripts for the official image call, and the Kerberos library.
 RUN apt-get update \
- && apt-get install --yes --no-install-recommends ca-certificates gosu netcat-openbsd procps wget \
+ && apt-get install --yes --no-install-recommends ca-certificates gosu libgssapi-krb5-2 netcat-openbsd procps wget \
  && rm -rf /var/lib/apt/lists/*
 # The user of the official image has the number of Node's user.
 RUN userdel --remove node \
@@ -35,6 +35,9 @@ COPY --chown=zookeeper:zookeeper docs/deploy/logback.xml /conf/
 COPY docs/deploy/docker-entrypoint.sh /
 COPY --from=build /zabra/dist/licences.txt /zabra/LICENSE /zabra/
 COPY --from=build /zabra/dist/bin /zabra/bin
+# The server calls the Kerberos library through koffi.
+COPY --from=build /zabra/node_modules/koffi /zabra/node_modules/koffi
+COPY --from=build /zabra/node_modules/@koromix /zabra/node_modules/@koromix
 
 # Scripts call bin/zkServer.sh from here.
 WORKDIR /zabra
