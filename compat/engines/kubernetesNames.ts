@@ -14,19 +14,33 @@ interface Endpoint {
   readonly conditions: { readonly ready?: boolean };
 }
 
+type Names = ReadonlyMap<string, readonly string[]>;
 type Get = (path: string) => Promise<string>;
 
 const A = 1;
 const PTR = 12;
+const cacheTtlMs = 30_000;
 
 /**
  * The names of Services and their pods under cluster.local, and the way back from a pod's address, as CoreDNS gives
- * them. They are up to a second old.
+ * them. Pods get responses from a 30 s cache that also stores negative responses, as with CoreDNS's `cache 30`. The
+ * checks themselves run on the node and bypass the cache.
  */
 export async function serveNames(address: string, get: Get): Promise<void> {
   let names = await readNames(get);
   const socket = createSocket("udp4");
-  socket.on("message", (query, from) => socket.send(answer(query, names), from.port, from.address));
+  const cache = new Map<string, Names>();
+  socket.on("message", (query, from) => {
+    const select = (question: string): Names => {
+      if (from.address === address) return names;
+      const cached = cache.get(question);
+      if (cached !== undefined) return cached;
+      cache.set(question, names);
+      setTimeout(() => cache.delete(question), cacheTtlMs);
+      return names;
+    };
+    socket.send(answer(query, select), from.port, from.address);
+  });
   await once(socket.bind(53, address), "listening");
   void (async () => {
     for (;;) {
@@ -63,8 +77,8 @@ async function readNames(get: Get): Promise<Map<string, string[]>> {
   return names;
 }
 
-/** RFC 1035, for one question. */
-function answer(query: Buffer, names: ReadonlyMap<string, readonly string[]>): Buffer {
+/** RFC 1035, for one question. `select` returns the version of the names to use for it. */
+function answer(query: Buffer, select: (question: string) => Names): Buffer {
   const labels: string[] = [];
   let at = 12;
   for (let length = query[at++]; length !== undefined && length > 0; length = query[at++]) {
@@ -72,6 +86,7 @@ function answer(query: Buffer, names: ReadonlyMap<string, readonly string[]>): B
   }
   const name = labels.join(".").toLowerCase();
   const type = query.readUInt16BE(at);
+  const names = select(`${type} ${name}`);
   const values = type === (name.endsWith(".arpa") ? PTR : A) ? (names.get(name) ?? []) : [];
   const records = values.map((value) => {
     const parts = value.split(".");

@@ -1,6 +1,5 @@
 import { discard, type TransportEnd } from "./transportEnd.ts";
 import type { X509Certificate } from "node:crypto";
-import { lookup } from "node:dns/promises";
 import { isIP, type Socket } from "node:net";
 import { connect, createSecureContext, type SecureContext } from "node:tls";
 import { errorText } from "../../core/thrown.ts";
@@ -18,6 +17,7 @@ import { clearTimeout, setTimeout, wallMs } from "../../node/realTime.ts";
 import { selectStores } from "../tls/tlsDefaults.ts";
 import type { TlsLog, TlsServerOptions } from "../tls/tlsServerOptions.ts";
 import type { ZabraError } from "../../core/zabraError.ts";
+import { findHostsAt } from "./memberLookup.ts";
 
 /** Most unfinished handshakes, far above the size of any ensemble. */
 const handshakesMax = 1000;
@@ -41,12 +41,14 @@ export class PeerTls {
   /** Contexts for connections that this server opens. */
   readonly #contexts: HandshakeContexts<SecureContext>;
   readonly #revocation: RevocationCheck;
+  readonly #knownHosts: KnownHosts;
   #trusted: readonly X509Certificate[];
 
   /** Throws ZabraError if a store is unusable. */
   constructor(config: QuorumTlsConfig, log: TlsLog, knownHosts: KnownHosts) {
     this.dials = config.dials;
     this.#config = config;
+    this.#knownHosts = knownHosts;
     const { settings } = config;
     const { keyStoreName } = selectStores(settings, "client");
     this.#sides = { other: "other server", prefix: "ssl.quorum.", isDialled: true, keyStoreName };
@@ -66,7 +68,8 @@ export class PeerTls {
       outstandingHandshakeLimit: handshakesMax,
       // The owner of each port logs what happens to its connections.
       log: { warn: () => undefined },
-      namesOf: (address) => namesOf(address, knownHosts()),
+      namesOf: (address) => findHostsAt(address, knownHosts()),
+      expectedHosts: knownHosts,
       revocation,
     });
     const applyOutbound = (changed: TlsServerOptions): void => {
@@ -148,8 +151,16 @@ export class PeerTls {
     if (!hostnameVerification) return;
     if (certificate === undefined) throw new Error("it shows no certificate");
     if (certificateIsFor(certificate, host)) return;
+    // A server that wants to join is called back at its address, not by name.
+    const namesOf =
+      isIP(host) === 0 ? undefined : (ip: string): Promise<string[]> => findHostsAt(ip, this.#knownHosts());
     try {
-      await checkPeerName(certificate, address, allowReverseDnsLookup ? reverseDnsLookup : undefined);
+      await checkPeerName(
+        certificate,
+        address,
+        allowReverseDnsLookup ? reverseDnsLookup : undefined,
+        namesOf,
+      );
     } catch (error) {
       const tried = isIP(host) === 0 ? `${errorText(error)}, nor for ${host}` : errorText(error);
       throw new Error(`${tried} (ssl.quorum.hostnameVerification)`, { cause: error });
@@ -185,18 +196,4 @@ function putInWords(error: Error, sides: Sides): void {
 /** Adds the setting that checks names. The acceptor does not know it, because it serves all ports. */
 function inWords({ message, key }: ZabraError): string {
   return key === "hostnameVerification" ? `${message} (ssl.quorum.clientHostnameVerification)` : message;
-}
-
-/** Returns the hosts that resolve to an address. Names in the configuration need no reverse DNS. */
-async function namesOf(address: string, hosts: Iterable<string>): Promise<string[]> {
-  const names = [...new Set(hosts)].filter((host) => isIP(host) === 0);
-  const leadHere = await Promise.all(
-    names.map((host) =>
-      lookup(host, { all: true }).then(
-        (entries) => entries.some((entry) => entry.address === address),
-        () => false,
-      ),
-    ),
-  );
-  return names.filter((_, i) => leadHere[i]);
 }

@@ -1,6 +1,6 @@
 import { isIP, type LookupFunction } from "node:net";
-import { lookupIpv4First } from "../net/hostAddresses.ts";
 import { clearInterval, setInterval } from "../../node/realTime.ts";
+import { lookupMember } from "./memberLookup.ts";
 
 const lookAgainMs = 500;
 
@@ -26,7 +26,7 @@ export class RepeatedLookup {
 
   /** For the options of `connect`. */
   readonly lookup: LookupFunction = (name, options, done) => {
-    lookupIpv4First(name, options, (error, found, family) => {
+    lookupMember(name, options, (error, found, family) => {
       this.#addresses = typeof found === "string" ? [found] : (found ?? []).map(({ address }) => address);
       done(error, found, family);
     });
@@ -41,7 +41,7 @@ export class RepeatedLookup {
     // A server for names that does not answer gets one question at a time.
     if (this.#isLookingUp || this.#addresses.length === 0) return;
     this.#isLookingUp = true;
-    lookupIpv4First(this.#name, { all: true }, (error, found) => {
+    lookupMember(this.#name, { all: true }, (error, found) => {
       this.#isLookingUp = false;
       if (error !== null || this.#timer === null || typeof found === "string") return;
       if (!found.some(({ address }) => this.#addresses.includes(address))) this.#moved();

@@ -28,7 +28,7 @@ export function certificateIsFor(certificate: X509Certificate, host: string): bo
 /**
  * Checks the certificate of a connected peer. It must be valid for the peer's address, for one of the `known`
  * names of that address, or for the name that `reverse` returns. Throws {@link ZabraError} with the code
- * ERR_TLS_PEER.
+ * ERR_TLS_PEER. If the certificate is valid for one of the `expected` hosts, the error points to DNS.
  *
  * DIFFERS: on the client port, Apache's TLS engine does not know who connected. It compares each certificate
  * with 127.0.0.1 (fips-mode off) or with no name at all (on).
@@ -38,6 +38,7 @@ export async function checkPeerName(
   remoteAddress: string,
   reverse: ReverseLookup | undefined,
   known?: NamesLookup,
+  expected: Iterable<string> = [],
 ): Promise<void> {
   const address = remoteAddress.replace(/^::ffff:(?=\d+\.)/, "");
   if (certificateIsFor(certificate, address)) return;
@@ -46,10 +47,15 @@ export async function checkPeerName(
   const host = await reverse?.(address);
   if (host !== undefined && certificateIsFor(certificate, host)) return;
   const tried = new Set([address, ...names, ...(host === undefined ? [] : [host])]);
-  throw new ZabraError(`its certificate is not for ${[...tried].join(" or ")}`, "", {
-    code: "ERR_TLS_PEER",
-    key: "hostnameVerification",
-  });
+  const covered = [...new Set(expected)].filter(
+    (name) => isIP(name) === 0 && certificateIsFor(certificate, name),
+  );
+  const message =
+    covered.length === 0
+      ? `its certificate is not for ${[...tried].join(" or ")}`
+      : `its certificate is valid for ${covered.join(", ")}, but no such name resolves to its address ${address}; ` +
+        "a server with a new address is accepted as soon as DNS returns that address";
+  throw new ZabraError(message, "", { code: "ERR_TLS_PEER", key: "hostnameVerification" });
 }
 
 /** Finds a name with the system's resolver, including the hosts file, like Java's InetAddress.getHostName. */

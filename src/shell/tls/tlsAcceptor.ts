@@ -44,6 +44,8 @@ export interface TlsAcceptorOptions {
   readonly handshakeTimeoutMs?: number;
   /** Returns names of an address to compare a certificate with, before DNS is used. */
   readonly namesOf?: NamesLookup;
+  /** Returns the hosts that are expected to connect. Only used to explain a failed host name check. */
+  readonly expectedHosts?: () => Iterable<string>;
   /** Replaces DNS in tests. */
   readonly reverseLookup?: ReverseLookup;
   /** Replaces lists and responders in tests. */
@@ -85,6 +87,7 @@ export class TlsAcceptor {
   readonly #log: Pick<TlsLog, "warn">;
   readonly #reverseLookup: ReverseLookup;
   readonly #namesOf: NamesLookup | undefined;
+  readonly #expectedHosts: (() => Iterable<string>) | undefined;
   readonly #revocation: RevocationCheck;
   #trusted: readonly X509Certificate[];
   readonly #pendingByRaw = new Map<Socket, Pending>();
@@ -102,6 +105,7 @@ export class TlsAcceptor {
     this.#log = log;
     this.#reverseLookup = rest.reverseLookup ?? reverseDnsLookup;
     this.#namesOf = rest.namesOf;
+    this.#expectedHosts = rest.expectedHosts;
     this.#handshakeTimeoutMs = rest.handshakeTimeoutMs ?? HANDSHAKE_TIMEOUT_MS;
     this.#now = rest.now ?? wallMs;
     this.#trusted = server.trusted;
@@ -279,7 +283,8 @@ export class TlsAcceptor {
     try {
       const certificate = this.#trustedCertificate(socket);
       if (certificate !== undefined && this.#checksNames()) {
-        await checkPeerName(certificate, pending.address, this.#dnsLookup(), this.#namesOf);
+        const expected = this.#expectedHosts?.();
+        await checkPeerName(certificate, pending.address, this.#dnsLookup(), this.#namesOf, expected);
       }
       if (certificate !== undefined && this.#revocation.isOn)
         await this.#revocation.check(certificate, this.#trusted);

@@ -6,10 +6,12 @@ import { join } from "node:path";
 import { connect as connectTls, TLSSocket } from "node:tls";
 import { fileURLToPath } from "node:url";
 import { expect } from "chai";
+import { setMemberRegistry } from "../../../../src/shell/quorum/memberLookup.ts";
 import { PeerTls } from "../../../../src/shell/quorum/peerTls.ts";
 import { PeerTransport } from "../../../../src/shell/quorum/peerTransport.ts";
 import { defaultTlsSettings, type TlsSettings } from "../../../../src/shell/tls/tlsDefaults.ts";
 import { makeCertificate } from "../../../support/certificates.ts";
+import { nameAddresses } from "../../../support/names.ts";
 
 const stores = fileURLToPath(new URL("../../../fixtures/tls/", import.meta.url));
 const own: TlsSettings = {
@@ -41,6 +43,7 @@ describe("TLS between servers", () => {
   function transport(
     settings: Partial<TlsSettings> = {},
     flags: { dials?: boolean; takesPlain?: boolean; reload?: boolean } = {},
+    knownHosts: readonly string[] = [],
   ): PeerTransport {
     const write = (text: string): void => {
       lines.push(text);
@@ -53,7 +56,7 @@ describe("TLS between servers", () => {
       ...flags,
       settings: { ...own, ...settings },
     };
-    const tls = new PeerTls(config, { info: write, warn: write, error: write }, () => []);
+    const tls = new PeerTls(config, { info: write, warn: write, error: write }, () => knownHosts);
     const made = new PeerTransport(tls, null);
     transports.push(made);
     return made;
@@ -176,6 +179,64 @@ describe("TLS between servers", () => {
     expect(strict.outcomes.join()).to.match(
       /TLS: its certificate is not for 127\.0\.0\.1.* \(ssl\.quorum\.clientHostnameVerification\)$/,
     );
+  });
+
+  describe("with a stale DNS record", () => {
+    const host = "zk-0.members.test";
+    let directory: string;
+    let dns: { forget(): void };
+    let settings: Partial<TlsSettings>;
+
+    beforeEach(async () => {
+      directory = await mkdtemp(join(tmpdir(), "zabra-stale-"));
+      const issuer = makeCertificate({ name: "ca", isCa: true });
+      const [keys, ca] = [join(directory, "keys.pem"), join(directory, "ca.pem")];
+      await writeFile(keys, makeCertificate({ issuer, hosts: ["*.members.test"] }).pem);
+      await writeFile(ca, issuer.certPem);
+      settings = { keyStore: { location: keys }, trustStore: { location: ca } };
+      dns = nameAddresses({ [host]: ["127.0.0.9"], "zk-1.members.test": ["127.0.0.1"] });
+    });
+
+    afterEach(async () => {
+      dns.forget();
+      setMemberRegistry(null);
+      await rm(directory, { recursive: true });
+    });
+
+    async function connectRejected(): Promise<string> {
+      const server = await port(transport(settings, {}, [host]));
+      const rejected = await dial(transport(settings), server.port, "zk-1.members.test");
+      if (typeof rejected !== "string") await once(rejected.resume(), "close");
+      return server.outcomes.join();
+    }
+
+    it("rejects a valid certificate with a message that points to DNS", async () => {
+      expect(await connectRejected()).to.include(
+        `its certificate is valid for ${host}, but no such name resolves to its address 127.0.0.1`,
+      );
+    });
+
+    it("connects by name and by address to a server that only the registry knows", async () => {
+      setMemberRegistry({ listHosts: async () => [host], resolve: async () => ["127.0.0.1"] });
+      const server = await port(transport(settings));
+      await echo(await dial(transport(settings), server.port, host));
+      await echo(await dial(transport(settings), server.port));
+    });
+
+    it("waits for the registry to learn the address of a new server", async () => {
+      const responses: string[][] = [[], []];
+      const resolve = async (name: string): Promise<string[]> =>
+        name === host ? (responses.shift() ?? ["127.0.0.1"]) : [];
+      setMemberRegistry({ listHosts: async () => [host], resolve });
+      const server = await port(transport(settings, {}, [host]));
+      await echo(await dial(transport(settings), server.port, "zk-1.members.test"));
+    });
+
+    it("rejects a valid certificate from an address that the registry does not list", async () => {
+      const resolve = async (name: string): Promise<string[]> => (name === host ? ["127.0.0.8"] : []);
+      setMemberRegistry({ listHosts: async () => [host], resolve });
+      expect(await connectRejected()).to.include("no such name resolves to its address 127.0.0.1");
+    });
   });
 
   it("checks no host name if that is switched off", async () => {
