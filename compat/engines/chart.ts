@@ -8,7 +8,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { inContainer, kubernetesTools, makeImage } from "../deploy/image.ts";
 import { check, end } from "../ensemble/checks.ts";
-import { certificateNames, chart, issue, password, render, samples } from "./chartSamples.ts";
+import { certificateNames, chart, field, issue, parse, password, render, samples } from "./chartSamples.ts";
+import { checkValues } from "./chartValues.ts";
 import { call, helmPackages, installed } from "./kubernetesTools.ts";
 
 interface Resource {
@@ -18,7 +19,7 @@ interface Resource {
 
 interface Container {
   readonly command: readonly string[];
-  readonly env: readonly { readonly name: string; readonly value: string }[];
+  readonly env: readonly { readonly name: string; readonly value?: string }[];
   readonly volumeMounts: readonly { readonly name: string; readonly mountPath: string }[];
 }
 
@@ -42,6 +43,7 @@ const expected: Readonly<Record<string, readonly string[]>> = {
   ],
   "one bare server": ["clientPort=2181", "reconfigEnabled=true", "zabra.console=false"],
   "TLS beside the plain port": ["clientPort=2181", "secureClientPort=2281", "enforce.auth.enabled=false"],
+  "platform values with passwords": ["snapCount=12345", "enforce.auth.enabled=true"],
   everything: [
     "sslQuorum=true",
     "enforce.auth.enabled=true",
@@ -51,11 +53,6 @@ const expected: Readonly<Record<string, readonly string[]>> = {
     "4lw.commands.whitelist=srvr, mntr",
   ],
 };
-
-async function parse<T>(yaml: string): Promise<T[]> {
-  const script = "import json, sys, yaml; print(json.dumps([d for d in yaml.safe_load_all(sys.stdin) if d]))";
-  return JSON.parse(await call(join(tools, "python"), ["-c", script], yaml));
-}
 
 async function podOf(values: object): Promise<Resource["spec"]["template"]> {
   const resources = await parse<Resource>(await render(values));
@@ -73,7 +70,7 @@ async function configurationOf(values: object): Promise<string> {
   });
   const root = mkdtempSync(join(folder, "root-"));
   await call("cp", ["-alT", image, root]);
-  const variables = Object.fromEntries(env.map(({ name, value }) => [name, value]));
+  const variables = Object.fromEntries(env.map(({ name, value }) => [name, value ?? ""]));
   const instead = "sh -c 'zabra --check-config /conf/zoo.cfg && zabra --print-config /conf/zoo.cfg' 2>&1";
   const words = command.map((word) => word.replace("zkServer.sh start-foreground", instead));
   const [program, ...rest] = inContainer(
@@ -122,6 +119,8 @@ await check("another number of servers changes no pod", async () => {
   assert.deepEqual(await podOf({ ...values, replicas: 1 }), await podOf({ ...values, replicas: 7 }));
 });
 
+await checkValues(folder);
+
 await check("wrong values are refused by name", async () => {
   const wrong: readonly (readonly [object, RegExp])[] = [
     [{ replicaCount: 5 }, /replicaCount/],
@@ -135,6 +134,13 @@ await check("wrong values are refused by name", async () => {
     [{ config: { "server.4": "a:2888:3888" } }, /the key server.4/],
     [{ config: { sslQuorum: false }, tls: { secret: "a" } }, /the key sslQuorum/],
     [{ config: { tickTime: "1\ndataDir=/" } }, /config.tickTime/],
+    [{ image: { digest: "latest" } }, /image.digest/],
+    [{ service: { type: "Ingress" } }, /service.type/],
+    [{ fullnameOverride: "a.b" }, /the name a.b/],
+    [{ extraEnv: [{ name: "A", value: 1 }] }, /extraEnv.0.value/],
+    [{ extraEnv: [{ name: "ZOO_CFG_EXTRA", value: "a=b" }] }, /the variable ZOO_CFG_EXTRA/],
+    [{ extraVolumes: [{ name: "data", emptyDir: {} }] }, /a volume named data/],
+    [{ extraVolumeMounts: [{ name: "a", mountPath: "/tls/" }] }, /the path .tls/],
     [{ metrics: { enabled: false, serviceMonitor: { enabled: true } } }, /metrics.enabled is false/],
   ];
   for (const [values, reason] of wrong) await assert.rejects(render(values), reason);
@@ -145,10 +151,8 @@ await check("the values that the README calls ours exist", async () => {
   const cells = readFileSync(join(chart, "README.md"), "utf8").matchAll(/^\|.*\|.*\|(.*)\|$/gm);
   const paths = [...cells].flatMap(([, cell]) => [...cell.matchAll(/`([\w.]+)`/g)].map(([, path]) => path));
   assert.ok(paths.length > 20, "the table is not found");
-  const find = (path: string): unknown =>
-    path.split(".").reduce<unknown>((at, key) => Object(at)[key], values);
   assert.deepEqual(
-    paths.filter((path) => find(path) === undefined),
+    paths.filter((path) => field(values, path) === undefined),
     [],
   );
 });

@@ -1,6 +1,9 @@
 import assert from "node:assert/strict";
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
+import { deploy } from "../deploy/image.ts";
 import { check } from "../ensemble/checks.ts";
-import { chart, render, samples } from "./chartSamples.ts";
+import { chart, extractFirstChart, platformValues, render, samples } from "./chartSamples.ts";
 import type { Ensemble } from "./kubernetesEnsemble.ts";
 import { apply, call, kubectl } from "./kubernetesTools.ts";
 import { eventually } from "./programs.ts";
@@ -49,7 +52,37 @@ async function addNodes(zones: readonly string[]): Promise<void> {
   await apply(...nodes, ...volumes);
 }
 
-export async function checkOnApiServer(ensemble: Ensemble): Promise<void> {
+/** Upgrades a release with two servers from the first version of the chart. */
+async function checkUpgrades(directory: string): Promise<void> {
+  const helm = (args: readonly string[], values: object): Promise<string> =>
+    call("helm", [...args, "--namespace=upgrades", "--values=-"], JSON.stringify(values));
+  const values = { replicas: 2, nodeSelector: { pool: "none" }, storage: { class: "none" } };
+  const first = await extractFirstChart(directory);
+  // Helm 3 applies on the client side, and Helm 4 on the server side.
+  for (const isServerSide of [true, false]) {
+    const name = `zk-${isServerSide}`;
+    await helm(["install", name, first, "--create-namespace", `--server-side=${isServerSide}`], values);
+    assert.match(await helm(["upgrade", name, chart, "--reuse-values"], {}), /WARNING: with replicas=2/);
+    await helm(["upgrade", name, chart], { ...platformValues, ...values, serviceAccount: { name } });
+  }
+  await assertBudgets("upgrades", "zk-true");
+}
+
+/** Scales the StatefulSet to every size, and reads how many pods Kubernetes then protects. */
+async function assertBudgets(namespace: string, name: string): Promise<void> {
+  const status = "--output=jsonpath={.status.expectedPods} {.status.desiredHealthy}";
+  for (const [ordinal, protectedCount] of [1, 2, 2, 3, 4, 4, 5, 6, 6].entries()) {
+    const replicas = ordinal + 1;
+    assert.ok(protectedCount > replicas / 2);
+    await kubectl("--namespace", namespace, "scale", "statefulset", name, `--replicas=${replicas}`);
+    await eventually(async () => {
+      const actual = await kubectl("--namespace", namespace, "get", "pdb", name, status);
+      assert.equal(actual, `${replicas} ${protectedCount}`);
+    });
+  }
+}
+
+export async function checkOnApiServer(ensemble: Ensemble, directory: string): Promise<void> {
   const { namespace } = ensemble;
   await addKinds();
   await kubectl("label", "namespace", namespace, "pod-security.kubernetes.io/warn=restricted");
@@ -65,6 +98,16 @@ export async function checkOnApiServer(ensemble: Ensemble): Promise<void> {
       await call("kubectl", ["--namespace", namespace, ...words], await render(values, namespace));
     });
   }
+  await check("the first chart upgrades, and the budget then keeps a majority at every size", () =>
+    checkUpgrades(directory),
+  );
+  await check("the manifest's budget keeps a majority at every size", async () => {
+    const manifest = readFileSync(join(deploy, "kubernetes.yaml"), "utf8");
+    await kubectl("create", "namespace", "budget");
+    const withoutVolumes = manifest.replaceAll(/^( *)accessModes:/gm, "$1storageClassName: none\n$&");
+    await call("kubectl", ["--namespace=budget", "apply", "--filename=-"], withoutVolumes);
+    await assertBudgets("budget", "zookeeper");
+  });
   await check("by default, three servers go to three zones", async () => {
     await addNodes(["a", "a", "a", "b", "c"]);
     const values = {

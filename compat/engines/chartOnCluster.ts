@@ -2,9 +2,16 @@ import assert from "node:assert/strict";
 import { X509Certificate } from "node:crypto";
 import { once } from "node:events";
 import { connect as connectTcp } from "node:net";
+import { text } from "node:stream/consumers";
 import { connect as connectTls } from "node:tls";
 import { check } from "../ensemble/checks.ts";
-import { certificateNames, chart, issue, password } from "./chartSamples.ts";
+import {
+  checkNotes,
+  checkRestartWithStaleDns,
+  checkUpgradeWithPodDown,
+  checkVolumeExpansion,
+} from "./chartOperations.ts";
+import { certificateNames, chart, extractFirstChart, issue, password } from "./chartSamples.ts";
 import type { Ensemble } from "./kubernetesEnsemble.ts";
 import { apply, call } from "./kubernetesTools.ts";
 import { eventually } from "./programs.ts";
@@ -110,9 +117,17 @@ async function assertTurnedAway(ensemble: Ensemble, options: Ensemble["options"]
 export async function checkPlainChart(ensemble: Ensemble, folder: string): Promise<void> {
   const superPassword = (): Promise<string> =>
     ensemble.kubectl("get", "secret", "zookeeper-super", "--output=jsonpath={.data}");
-  const values = { console: { enabled: true }, backup: { claim: "backups" }, logins: { secret: "users" } };
-  await check("the chart starts three servers, which give metrics", async () => {
-    await upgrade(ensemble, {}, "--wait");
+  const values = {
+    console: { enabled: true },
+    backup: { claim: "backups" },
+    logins: { secret: "users" },
+    service: { type: "NodePort" },
+    commonLabels: { team: "search" },
+    extraEnvFrom: [{ secretRef: { name: "flags" } }],
+  };
+  await check("the first version of the chart starts three servers, which serve metrics", async () => {
+    const args = ["install", "zookeeper", await extractFirstChart(folder), "--values=-", "--wait"];
+    await call("helm", [...args, "--namespace", ensemble.namespace], JSON.stringify(small));
     await ensemble.settled(3);
     assert.match(
       await (await fetch(`http://${ensemble.host(2)}:7000/metrics`)).text(),
@@ -120,12 +135,17 @@ export async function checkPlainChart(ensemble: Ensemble, folder: string): Promi
     );
   });
   await check(
-    "an upgrade turns on console and logins under load, and keeps the password of super",
+    "an upgrade with --reuse-values enables the console and passwords under load, and keeps the superuser's password",
     async () => {
       const before = await superPassword();
       await Promise.all([addSecret(ensemble, "users", { app: password }), addClaim(ensemble)]);
+      await addSecret(ensemble, "flags", { SERVER_JVMFLAGS: "-Dzookeeper.4lw.commands.whitelist=ruok" });
       await ensemble.underLoad("upgrade", async () => {
-        await upgrade(ensemble, { ...values, logins: { secret: "users", required: false } });
+        await upgrade(
+          ensemble,
+          { ...values, logins: { secret: "users", required: false } },
+          "--reuse-values",
+        );
         await ensemble.rolledOut();
       });
       assert.equal(await superPassword(), before);
@@ -140,6 +160,10 @@ export async function checkPlainChart(ensemble: Ensemble, folder: string): Promi
     await assertTurnedAway(ensemble, {});
     await assertTurnedAway(ensemble, { sasl: { username: "app", password: "wrong" } });
   });
+  await check("JVM flags from extraEnvFrom take effect", async () => {
+    assert.equal(await text(connectTcp(2181, ensemble.host(0)).end("ruok")), "imok");
+  });
+  await check("the commands of NOTES.txt work with passwords", () => checkNotes(ensemble));
   await check("a backup and the way back, with logins", () => checkWayBack(ensemble, "plain"));
   await check("TLS is turned on later, with the data", async () => {
     const keys = await issue(folder, await certificateNames(ensemble.namespace));
@@ -151,6 +175,11 @@ export async function checkPlainChart(ensemble: Ensemble, folder: string): Promi
     assert.ok((await ensemble.ask((zk) => zk.children("/"))).includes("upgrade"));
     await assert.rejects(once(connectTcp(2181, ensemble.host(0)), "connect"), { code: "ECONNREFUSED" });
   });
+  await check("the commands of NOTES.txt work with TLS and passwords", () => checkNotes(ensemble));
+  await check("enlarging the volumes restarts no pod", () => checkVolumeExpansion(ensemble));
+  await check("the documented upgrade keeps the quorum while a pod is down", () =>
+    checkUpgradeWithPodDown(ensemble),
+  );
 }
 
 /** With TLS and certificates of clients from the first start on. */
@@ -171,6 +200,8 @@ export async function checkSecuredChart(ensemble: Ensemble, folder: string): Pro
     await ensemble.settled(3);
     await assertTurnedAway(ensemble, { tls: { ca } });
   });
+  await check("the commands of NOTES.txt work with client certificates", () => checkNotes(ensemble));
+  await check("with TLS, all pods restart while DNS is stale", () => checkRestartWithStaleDns(ensemble));
   await check("with TLS, helm upgrade goes from three to five and back, and loses no write", () =>
     ensemble.growAndShrink((replicas) => upgrade(ensemble, { ...values, replicas })),
   );

@@ -1,6 +1,6 @@
-import { readFileSync } from "node:fs";
+import { mkdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
-import { deploy } from "../deploy/image.ts";
+import { deploy, kubernetesTools, root } from "../deploy/image.ts";
 import { call } from "./kubernetesTools.ts";
 
 /* Values, passwords and certificates with which the chart is tried. */
@@ -9,6 +9,38 @@ export const chart = join(deploy, "chart");
 
 /** With all that a shell, JAAS or Kubernetes might take for something else. */
 export const password = "p\"a\\ss ${user.home} $(HOME) 'w' #ö;";
+
+/** Text that YAML or a template might take for something else. */
+export const text = 'a: b # {{ .Release.Name }} "c" \\d\n---\n- ö\n';
+
+export const platformValues = {
+  global: { imageRegistry: "mirror.example.com", imagePullSecrets: ["shared"] },
+  image: { digest: `sha256:${"0".repeat(64)}` },
+  imagePullSecrets: [{ name: "123" }],
+  commonLabels: { team: "no", "app.kubernetes.io/name": "other" },
+  commonAnnotations: { owner: text },
+  podAnnotations: { note: text },
+  backup: { claim: "backups", podAnnotations: { job: text } },
+  minReadySeconds: 10,
+  service: { type: "LoadBalancer", port: 80, annotations: { balancer: text } },
+  serviceAccount: { name: "on", automount: false, annotations: { role: text } },
+  securityContext: { readOnlyRootFilesystem: false },
+  affinity: {
+    nodeAffinity: {
+      requiredDuringSchedulingIgnoredDuringExecution: {
+        nodeSelectorTerms: [{ matchExpressions: [{ key: "pool", operator: "In", values: ["1e3"] }] }],
+      },
+    },
+  },
+  topologySpreadConstraints: [{ topologyKey: "rack", maxSkew: 2, whenUnsatisfiable: "DoNotSchedule" }],
+  extraEnv: [
+    { name: "SERVER_JVMFLAGS", value: "-Dzookeeper.snapCount=12345" },
+    { name: "NOTE", value: text },
+  ],
+  extraEnvFrom: [{ secretRef: { name: "variables" } }],
+  extraVolumes: [{ name: "kerberos", secret: { secretName: "kerberos" } }],
+  extraVolumeMounts: [{ name: "kerberos", mountPath: "/kerberos" }],
+};
 
 export const samples: Readonly<Record<string, object>> = {
   defaults: {},
@@ -23,6 +55,7 @@ export const samples: Readonly<Record<string, object>> = {
     tls: { secret: "keys", plainPort: true, clientAuth: "none" },
     logins: { secret: "users", required: false, superSecret: "super" },
   },
+  "platform values with passwords": { ...platformValues, logins: { secret: "users" } },
   everything: {
     image: { repository: "registry.example.com:5000/zabra", tag: "1", pullSecrets: ["registry"] },
     replicas: 5,
@@ -53,6 +86,27 @@ export function render(values: object, namespace = "default"): Promise<string> {
     ["template", "zookeeper", chart, "--namespace", namespace, "--values", "-"],
     JSON.stringify(values),
   );
+}
+
+export async function parse<T>(yaml: string): Promise<T[]> {
+  const script = "import json, sys, yaml; print(json.dumps([d for d in yaml.safe_load_all(sys.stdin) if d]))";
+  return JSON.parse(await call(join(kubernetesTools(), "python"), ["-c", script], yaml));
+}
+
+/** Returns the value at a dotted path. The index -1 is the last element of an array. */
+export function field(value: unknown, path: string): unknown {
+  return path
+    .split(".")
+    .reduce((at, key) => (key === "-1" && Array.isArray(at) ? at.at(-1) : Object(at)[key]), value);
+}
+
+/** Extracts the first version of the chart from Git, and returns its path. Requires the full history. */
+export async function extractFirstChart(directory: string): Promise<string> {
+  const target = join(directory, "first-chart");
+  mkdirSync(target);
+  const script = 'git -C "$0" archive 0f735c3f:docs/deploy/chart | tar -x -C "$1"';
+  await call("sh", ["-c", script, root, target]);
+  return target;
 }
 
 /** The names that the chart asks cert-manager for. */

@@ -1,6 +1,6 @@
 // Runs docs/deploy/kubernetes.yaml and the chart on a real Kubernetes of one node. Arguments choose parts.
 //
-//   npx tsx compat/engines/kubernetes.ts [manifest] [plain] [secured] [api]
+//   npx tsx compat/engines/kubernetes.ts [manifest] [plain] [secured] [kerberos] [api]
 import assert from "node:assert/strict";
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -9,6 +9,7 @@ import { check, end, fail } from "../ensemble/checks.ts";
 import { imageArchive, imageName } from "./buildImage.ts";
 import { checkOnApiServer } from "./chartOnApiServer.ts";
 import { checkPlainChart, checkSecuredChart } from "./chartOnCluster.ts";
+import { checkKerberosChart } from "./chartOperations.ts";
 import { Cluster, enterCluster, isInside } from "./kubernetesCluster.ts";
 import { Ensemble } from "./kubernetesEnsemble.ts";
 import { call, clusterPackages, helmPackages, installed } from "./kubernetesTools.ts";
@@ -62,6 +63,7 @@ const parts = {
   manifest: checkManifest,
   plain: checkPlainChart,
   secured: checkSecuredChart,
+  kerberos: checkKerberosChart,
   api: checkOnApiServer,
 };
 

@@ -21,6 +21,21 @@ const A = 1;
 const PTR = 12;
 const cacheTtlMs = 30_000;
 
+/** The version of the names that was current when each question was cached. */
+const cache = new Map<string, { readonly names: Names; readonly expiresMs: number }>();
+let isCacheFrozen = false;
+
+/** Empties the cache, and lets no new entry expire during `run`, however slow the machine is. */
+export async function withFrozenDnsCache(run: () => Promise<void>): Promise<void> {
+  cache.clear();
+  isCacheFrozen = true;
+  try {
+    await run();
+  } finally {
+    isCacheFrozen = false;
+  }
+}
+
 /**
  * The names of Services and their pods under cluster.local, and the way back from a pod's address, as CoreDNS gives
  * them. Pods get responses from a 30 s cache that also stores negative responses, as with CoreDNS's `cache 30`. The
@@ -29,14 +44,12 @@ const cacheTtlMs = 30_000;
 export async function serveNames(address: string, get: Get): Promise<void> {
   let names = await readNames(get);
   const socket = createSocket("udp4");
-  const cache = new Map<string, Names>();
   socket.on("message", (query, from) => {
     const select = (question: string): Names => {
       if (from.address === address) return names;
       const cached = cache.get(question);
-      if (cached !== undefined) return cached;
-      cache.set(question, names);
-      setTimeout(() => cache.delete(question), cacheTtlMs);
+      if (cached !== undefined && (isCacheFrozen || Date.now() < cached.expiresMs)) return cached.names;
+      cache.set(question, { names, expiresMs: Date.now() + cacheTtlMs });
       return names;
     };
     socket.send(answer(query, select), from.port, from.address);
