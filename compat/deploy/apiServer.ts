@@ -15,8 +15,8 @@ const host = "10.0.0.254";
 /** What pods ask the API server of Kubernetes, over TLS, with a token, and as far as the Role allows it. */
 export class ApiServer {
   replicas: number;
-  /** Answers all with this status, if it is set. */
-  refusal: number | null = null;
+  /** Answers every request with this status, or never, if it is set. */
+  refusal: number | "hang" | null = null;
   /** Called before the StatefulSet is told to the pod at this address. */
   beforeAnswer: (address: string) => void = () => undefined;
   /** What a pod has in /var/run/secrets/kubernetes.io/serviceaccount. */
@@ -44,6 +44,7 @@ export class ApiServer {
     }))
       writeFileSync(join(this.account, name), text);
     const server = createServer({ key, cert }, (request, response) => {
+      if (this.refusal === "hang") return;
       const answer = this.#answer(request);
       if (typeof answer === "number") response.writeHead(answer).end("{}");
       else response.end(JSON.stringify(answer));
@@ -63,7 +64,7 @@ export class ApiServer {
         verbs.includes(name === "" ? "list" : "get"),
     );
     if (!isAllowed) return 403;
-    if (this.refusal !== null) return this.refusal;
+    if (typeof this.refusal === "number") return this.refusal;
     if (group !== (kind === "statefulsets" ? "apis/apps/v1" : "api/v1")) return 404;
     if (kind === "statefulsets") {
       this.beforeAnswer(socket.remoteAddress ?? "");

@@ -4,10 +4,10 @@
  *
  *   npx tsx compat/deploy/scaling.ts [--all] [--only text]
  *
- * `--all` adds each kill at each step of 3 → 5 → 3 and 3 → 1 → 3, and what cannot be done. The ensemble then begins as
- * one without reconfigurations.
+ * `--all` adds each kill at each step of 3 → 5 → 3 and 3 → 1 → 3, other scale-downs, each failure of the API server,
+ * and what cannot be done. The ensemble then begins as one without reconfigurations.
  */
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { mkdtempSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
@@ -83,13 +83,15 @@ const loseVolumes = (...some: readonly Pod[]): Promise<void> =>
 async function scaleWithKill(replicas: number, kill: Kill): Promise<string> {
   const state = armKill(pods, kill);
   api.replicas = replicas;
-  // Killed on their way out, two of three leave no majority. The one that stays says what to do.
+  // If both leaving pods are killed, no quorum is left. The remaining pod names the repair.
   const isStuck = (): boolean =>
-    replicas === 1 && troubleOf(first).includes("there is no leader that could remove");
+    replicas === 1 &&
+    kill.victim === "all" &&
+    troubleOf(first).includes("there is no leader that could remove");
   await until("the kill", () => state() !== "waiting");
   await until("it settles or says why not", () => pods.isSettled || isStuck());
   if (!isStuck()) return state();
-  await told(first, "kubectl scale statefulset/zookeeper --replicas=");
+  await told(first, "kubectl -n zoo scale statefulset/zookeeper --replicas=");
   await scale(Number(/--replicas=(\d)/.exec(troubleOf(first))?.[1]));
   await scale(replicas);
   return `${state()}, and needed the advice`;
@@ -118,13 +120,38 @@ const checkKill = (there: number, kill: Kill): Promise<void> =>
     async () => [await scaleWithKill(there, kill), await scaleWithKill(3, kill)].join(" / "),
   );
 
+/** Kills a leaving pod before the leader can have noticed the new size. */
+const checkEarlyKill = (from: number, to: number, victim: Pod): Promise<void> =>
+  checkUnderLoad(`${from} → ${to}, ${victim.name} killed before its removal`, async () => {
+    await scale(from);
+    victim.signal("SIGKILL");
+    await scale(to);
+    await load.expectAllIn(pods.wanted);
+    await scale(3);
+  });
+
+/** Runs `steps` while the pods cannot query the API server. */
+async function withoutApi(fault: 403 | "hang" | "no token", steps: () => Promise<void>): Promise<void> {
+  const token = join(api.account, "token");
+  if (fault === "no token") renameSync(token, `${token}.hidden`);
+  else api.refusal = fault;
+  try {
+    await steps();
+  } finally {
+    if (fault === "no token") renameSync(`${token}.hidden`, token);
+    api.refusal = null;
+  }
+}
+
 const { variables } = pods;
 if (values.all === true)
   pods.variables = Object.fromEntries(
     Object.entries(variables).filter(([name]) => !name.startsWith("ZABRA_")),
   );
-void control();
-await until("all are ready", () => pods.wanted.every(({ isReady }) => isReady));
+await withoutApi("no token", async () => {
+  void control();
+  await until("all are ready", () => pods.wanted.every(({ isReady }) => isReady));
+});
 await load.start(port);
 if (values.all === true) {
   // The new manifest asks for five at once. Nothing changes while a pod has the old settings.
@@ -191,6 +218,8 @@ await checkUnderLoad("3 → 1 → 3, and the two that come back are empty", asyn
   });
 });
 
+await checkEarlyKill(2, 1, second);
+
 if (values.all !== true) await checkKill(5, { step: 1, victim: "leader", isHeld: true });
 else {
   await checkUnderLoad("an API server that refuses changes nothing, and the pods say so", async () => {
@@ -201,6 +230,60 @@ else {
     api.refusal = null;
     await until("the note is gone", () => troubleOf(first) === "");
   });
+  for (const fault of [403, "hang", "no token"] as const)
+    await checkUnderLoad(`without the API server (${fault}), pods heal, restart and stay healthy`, () =>
+      withoutApi(fault, async () => {
+        await loseVolumes(first);
+        await settled();
+        await told(first, "an ensemble of fixed size needs no action");
+        const diagnosis = await first.exec("zabra", "doctor", "/conf/zoo.cfg");
+        if (!diagnosis.includes("is healthy")) throw new Error(`the doctor says:\n${diagnosis}`);
+        await first.stop();
+        await settled();
+      }),
+    );
+  await checkUnderLoad("without the API server, three empty pods of five found no ensemble", async () => {
+    await scale(5);
+    const [fourth] = pods.all.slice(3);
+    await withoutApi(403, async () => {
+      await without([first, second], async () => {
+        await load.expectAllIn([fourth]);
+        for (const pod of [first, second]) pod.loseVolumes();
+        await loseVolumes(third);
+      });
+      await told(fourth, "lost their data: servers 1, 2, 3", "exec zookeeper-0 -- touch /data/initialize");
+      await without([first], () => writeFileSync(first.path("/data/initialize"), ""));
+      await settled();
+    });
+    await scale(3);
+  });
+  await checkUnderLoad("without the API server, a scale-down is reported with its repair", () =>
+    withoutApi(403, async () => {
+      api.replicas = 1;
+      await without([first], () => undefined);
+      await told(first, "The desired size is unknown", "answers 403", "--replicas=3");
+      await scale(3);
+    }),
+  );
+  for (const [from, to, victim] of [
+    [3, 1, second],
+    [3, 1, third],
+    [3, 2, third],
+    [5, 1, second],
+    [5, 1, pods.all[4]],
+  ] as const)
+    await checkEarlyKill(from, to, victim);
+  for (const victim of ["leader", "subject", "all"] as const)
+    for (const isHeld of [true, false])
+      await checkUnderLoad(
+        `2 → 1, ${victim} killed at the proposal${isHeld ? ", held open" : ""}`,
+        async () => {
+          await scale(2);
+          const remark = await scaleWithKill(1, { step: 1, victim, isHeld });
+          if (remark.includes("advice")) throw new Error("the scale-down got stuck");
+          await scale(3);
+        },
+      );
   await checkUnderLoad(
     "a pod that does not start is named, and a member within the number stays",
     async () => {
@@ -220,7 +303,14 @@ else {
       first.loseVolumes();
       await loseVolumes(second);
     });
-    await told(third, "lost their data: servers 1, 2", "touch /data/initialize in server 1 and no other");
+    await told(
+      third,
+      "lost their data: servers 1, 2",
+      "exec zookeeper-0 -- touch /data/initialize",
+      "to server 1 and no other",
+    );
+    const diagnosis = await third.exec("zabra", "doctor", "/conf/zoo.cfg");
+    if (!diagnosis.includes("lost: not known")) throw new Error(`the doctor says:\n${diagnosis}`);
     if (pods.all.some(({ isReady }) => isReady)) throw new Error("a pod is ready");
     await without([first], () => writeFileSync(first.path("/data/initialize"), ""));
   });
@@ -247,7 +337,7 @@ else {
         await told(first, "founds no ensemble", "no answer from server 3");
         pods.names.publish();
       });
-      await told(third, "touch /data/initialize in server 1");
+      await told(third, "exec zookeeper-0 -- touch /data/initialize");
       await without([first], () => writeFileSync(first.path("/data/initialize"), ""));
     },
   );

@@ -6,7 +6,7 @@ import type { Pods } from "./pods.ts";
 export const victims = ["leader", "subject", "other", "all"] as const;
 
 export interface Kill {
-  /** The first or the second change of members. */
+  /** The first or the second addition. A removal is one change: 1 is its proposal, and 2 its commit. */
   readonly step: number;
   readonly victim: (typeof victims)[number];
   /**
@@ -26,6 +26,7 @@ const heldMsMax = 400;
 export function armKill(pods: Pods, { step, victim, isHeld }: Kill): () => "waiting" | "open" | "late" {
   let state: "waiting" | "open" | "late" = "waiting";
   let steps = 0;
+  let removed: string | undefined;
   let thaw: ReturnType<typeof setTimeout> | undefined;
   const goOn = (): void => {
     clearTimeout(thaw);
@@ -39,7 +40,9 @@ export function armKill(pods: Pods, { step, victim, isHeld }: Kill): () => "wait
     thaw = setTimeout(goOn, heldMsMax);
   };
   pods.onLine = (leader, line) => {
-    const [, sid] = /(?:adding|removing) server (\d)/.exec(line) ?? [];
+    const [, verb, first, last] = /(adding|removing) servers? (\d)(?:, (\d))*/.exec(line) ?? [];
+    const sid = first ?? (line.includes("is in force") ? removed : undefined);
+    if (sid !== undefined) removed = verb === "removing" ? (last ?? first) : undefined;
     if (sid === undefined || ++steps !== step) return;
     const subject = pods.all[Number(sid) - 1];
     const others = pods.all.filter((pod) => pod.runs && pod !== leader && pod !== subject).slice(0, 1);

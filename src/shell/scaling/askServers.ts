@@ -14,7 +14,7 @@ export interface ServerWord {
 }
 
 /** The id of one who asks is above all others, so it replaces no connection and is not called back. */
-const askerSidMin = 2n ** 62n;
+export const askerSidMin = 2n ** 62n;
 const answerMsMax = 2000;
 
 /**

@@ -2,50 +2,46 @@ import { existsSync, mkdirSync, readdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { QuorumConfig } from "../../core/quorum/quorumConfig.ts";
 import { ZabraError } from "../../core/zabraError.ts";
-import { delay } from "../../node/realTime.ts";
+import { delay, steadyMs } from "../../node/realTime.ts";
 import type { DiskConfig } from "../config/diskConfig.ts";
 import { backUpConfig, DynamicFiles } from "../config/dynamicFiles.ts";
 import { findKeptMembers } from "../config/membersInDataDir.ts";
 import type { EnsembleConfig, ServerConfig } from "../config/serverConfig.ts";
 import type { Log } from "../log/log.ts";
 import { openTransport } from "../quorum/openTransport.ts";
-import { askServers } from "./askServers.ts";
+import { askServers, type ServerWord } from "./askServers.ts";
 import type { Scaling } from "./scalingSettings.ts";
-import { doubtOf, named, sidsUpTo, type Trouble, type TroubleNote } from "./troubleNote.ts";
+import { named, sidsUpTo, type Trouble, type TroubleNote } from "./troubleNote.ts";
 
 /** The version of the list with which server 1 begins alone: above that of zoo.cfg, and below every zxid. */
 export const foundingVersion = 1n;
 const pauseMs = 500;
+/** Without the size source, servers up to this ID are probed in case the ensemble has grown. */
+const probedSidMax = 9;
 
 /**
- * Decides whether this server founds an ensemble, and prepares its folder for that. Only server 1 does, and
- * only if it is empty and every server that may have a volume says the same of itself. It waits until they
- * do, or until one knows of an ensemble. Resolves with the configuration to start with.
+ * Decides whether this server bootstraps a new ensemble, and prepares its data directory if so. Only an empty
+ * server 1 does. Resolves with the configuration to start with.
  */
 export async function settleFounding(
-  { disk }: ServerConfig,
+  serverConfig: ServerConfig,
   scaling: Scaling,
   log: Log,
   note: TroubleNote,
 ): Promise<EnsembleConfig> {
+  const { disk } = serverConfig;
   const { ensemble, configFile, serverOf } = scaling;
   const isEmpty = [disk.dataDir, disk.dataLogDir].every(lacksData);
   if (ensemble.sid !== 1n || !isEmpty || ensemble.config.version > foundingVersion) return ensemble;
-  const initialize = join(disk.dataDir, "initialize");
-  const hosts: string[] = [];
-  const transport = await openTransport(ensemble, log, () => hosts, disk);
+  const hosts = new Set<string>();
+  const transport = await openTransport(ensemble, log, () => [...hosts], disk);
+  const query: Query = (sids) => {
+    const servers = sids.filter((sid) => sid !== 1n).map(serverOf);
+    for (const { addresses } of servers) for (const { host } of addresses) hosts.add(host);
+    return askServers(ensemble, transport, servers);
+  };
   try {
-    for (; ; await delay(pauseMs)) {
-      const count = await countOf(scaling);
-      const others = typeof count === "number" ? sidsUpTo(count).slice(1).map(serverOf) : [];
-      hosts.splice(0, Infinity, ...others.flatMap(({ addresses }) => addresses.map(({ host }) => host)));
-      const words = await askServers(ensemble, transport, others);
-      if ([...words.values()].some(({ hasData, version }) => hasData || version > 0n)) return ensemble;
-      const silent = others.map(({ sid }) => sid).filter((sid) => !words.has(sid));
-      if (typeof count !== "number") note.set(count);
-      else if (silent.length === 0 || existsSync(initialize)) break;
-      else note.set(unheard(silent, initialize));
-    }
+    if (!(await isNewEnsemble(serverConfig, scaling, query, note))) return ensemble;
   } finally {
     transport.close();
     note.set(null);
@@ -62,7 +58,7 @@ export async function settleFounding(
       "make the folder writable, and keep zoo.cfg in another one",
       { code: "DATA_FOLDER" },
     );
-  writeFileSync(initialize, "");
+  writeFileSync(join(disk.dataDir, "initialize"), "");
   return { ...ensemble, config, lastSeenConfig: null, isStatic: false };
 }
 
@@ -89,20 +85,64 @@ function lacksData(folder: string): boolean {
   );
 }
 
-/** Returns how many servers have to be heard. */
-async function countOf({ source }: Scaling): Promise<number | Trouble> {
-  try {
-    const replicas = await source.replicas([]);
-    if (replicas === 0) throw new ZabraError(`${source.name} asks for no server`, source.command(3n));
-    return Math.max(replicas, await source.highestWithVolume());
-  } catch (error) {
-    return doubtOf(error, "this server is empty and founds no ensemble");
+type Query = (sids: readonly bigint[]) => Promise<ReadonlyMap<bigint, ServerWord>>;
+
+/**
+ * Waits until every server that may have a volume reports that it is empty (true), or until any server knows
+ * of an ensemble (false). Without the size source, the set of those servers is an estimate. It is then only
+ * trusted after `initLimit` ticks, and if no server beyond it knows of an ensemble either.
+ */
+async function isNewEnsemble(
+  { disk, sessions }: ServerConfig,
+  scaling: Scaling,
+  query: Query,
+  note: TroubleNote,
+): Promise<boolean> {
+  const { ensemble, source } = scaling;
+  const knowsEnsemble = (replies: ReadonlyMap<bigint, ServerWord>): boolean =>
+    [...replies.values()].some(({ hasData, version }) => hasData || version > 0n);
+  const graceMs = ensemble.initLimit * sessions.tickTimeMs;
+  let sourceAnsweredMs = steadyMs();
+  let scope = findScope(scaling);
+  // Rejoining a running ensemble must not wait for a source that hangs.
+  const early = query([...ensemble.config.servers.keys()]).then(knowsEnsemble);
+  if (await Promise.race([early, scope.then(({ isEstimate }) => isEstimate && early)])) return false;
+  for (; ; await delay(pauseMs), scope = findScope(scaling)) {
+    const { count, isEstimate } = await scope;
+    if (!isEstimate) sourceAnsweredMs = steadyMs();
+    const replies = await query(sidsUpTo(count));
+    if (knowsEnsemble(replies)) return false;
+    if (isEstimate && knowsEnsemble(await query(sidsUpTo(probedSidMax).slice(count)))) return false;
+    const silent = sidsUpTo(count).filter((sid) => sid !== 1n && !replies.has(sid));
+    if (count === 0)
+      note.set({
+        reason: `this server is empty and founds no ensemble, because ${source.name} asks for no server`,
+        advice: `to start three servers, ${source.steps.scale(3n)}`,
+      });
+    else if (existsSync(join(disk.dataDir, "initialize"))) return true;
+    else if (silent.length > 0) note.set(describeSilence(silent, scaling, disk.dataDir));
+    else if (!isEstimate || steadyMs() - sourceAnsweredMs >= graceMs) return true;
   }
 }
 
-function unheard(silent: readonly bigint[], initialize: string): Trouble {
+/** Returns how many servers must report that they are empty, or 0 if the ensemble is scaled to zero. */
+async function findScope({ source, serverOf }: Scaling): Promise<{ count: number; isEstimate: boolean }> {
+  let replicas = 1;
+  try {
+    replicas = await source.replicas([]);
+    const count = replicas === 0 ? 0 : Math.max(replicas, await source.highestWithVolume());
+    return { count, isEstimate: false };
+  } catch (error) {
+    if (!(error instanceof ZabraError)) throw error;
+    const estimate = await source.estimateHighestWithVolume(serverOf(1n).addresses[0].host);
+    return { count: Math.max(replicas, estimate), isEstimate: true };
+  }
+}
+
+function describeSilence(silent: readonly bigint[], { source }: Scaling, dataDir: string): Trouble {
   return {
     reason: `this server is empty and founds no ensemble while there is no answer from ${named(silent)}, where data may be`,
-    advice: `start all of them, or delete their volumes. If you know that they have no data: touch ${initialize}`,
+    advice: `start all of them. If you are sure that none of them has data, ${source.steps.initialize([1n], dataDir)}`,
+    loss: "nothing if the ensemble is new; otherwise not known until the other servers answer",
   };
 }

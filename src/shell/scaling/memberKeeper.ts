@@ -1,42 +1,46 @@
 import { counterOf } from "../../../protocol/longs.ts";
 import { OpCode } from "../../../protocol/opcodes.ts";
 import { ReconfigRequest } from "../../../protocol/records/client.ts";
+import { notificationVersion, PeerState } from "../../../protocol/records/election.ts";
 import type { QuorumPeer } from "../../core/peer/quorumPeer.ts";
 import { hostsOf, type QuorumConfig } from "../../core/quorum/quorumConfig.ts";
 import { silentTicksMax } from "../../core/stats/healthReasons.ts";
 import { delay, steadyMs } from "../../node/realTime.ts";
 import { openTransport } from "../quorum/openTransport.ts";
 import type { ServerContext } from "../running/serverContext.ts";
-import { askServers } from "./askServers.ts";
-import { whyNoLeader, whyOtherMembers } from "./memberTroubles.ts";
-import { nextMembers, ownMembers, type MemberStep } from "./nextMembers.ts";
+import { askerSidMin, askServers } from "./askServers.ts";
+import { DesiredSize, type Size } from "./desiredSize.ts";
+import { describeOutage, whyNoLeader, whyOtherMembers } from "./memberTroubles.ts";
+import { nextMembers, ownMembers, soleSurvivorConfig, type MemberStep } from "./nextMembers.ts";
 import type { Scaling } from "./scalingSettings.ts";
-import { doubtOf, named, sidsUpTo, type Trouble, type TroubleNote } from "./troubleNote.ts";
+import { doubtOf, named, sidMax, sidsUpTo, type Trouble, type TroubleNote } from "./troubleNote.ts";
 
-/** Time between two questions for the number of servers: of a leader, and of the others, who only explain. */
+/** Polling intervals of the size source: the longer one is for followers, which only report problems. */
 const leaderPauseMs = 1000;
 const otherPauseMs = 5000;
 /** Time between two looks at the state of this server. */
 const glanceMs = 100;
 /** Longest wait of a server that stops for its removal. Its container must be given more. */
 const leaveMsMax = 45_000;
-/** Time for which a server that stops asks again whether it goes for good, if it gets no answer. */
+/** A stopping server stops retrying once the size source has been failing for this long. */
 const doubtMsMax = 5000;
-/** The id of a session has one byte for its server. */
-const sidMax = 255;
+/** Minimum timeout of a stopping server's query. */
+const lastQueryMs = 1000;
 
-/** Keeps the members at the number that is asked for. Only the leader changes them, one at a time. */
+/** Keeps the number of members at the desired size, with one reconfiguration at a time. */
 export class MemberKeeper {
   readonly #context: ServerContext;
   readonly #peer: QuorumPeer;
   readonly #scaling: Scaling;
   readonly #note: TroubleNote;
+  readonly #size: DesiredSize;
 
   constructor(context: ServerContext, peer: QuorumPeer, scaling: Scaling, note: TroubleNote) {
     this.#context = context;
     this.#peer = peer;
     this.#scaling = scaling;
     this.#note = note;
+    this.#size = new DesiredSize(scaling.source);
   }
 
   /** Resolves when the server ends. */
@@ -45,7 +49,8 @@ export class MemberKeeper {
     for (; this.#context.life.state === "serving"; await delay(glanceMs)) {
       const leads = this.#leads();
       const state = leads ? [this.#peer.config.version, ...this.#following()].join() : "";
-      if (state === seen && steadyMs() - askedMs < (leads ? leaderPauseMs : otherPauseMs)) continue;
+      const isServedByOther = !leads && this.#context.machines.core !== null;
+      if (state === seen && steadyMs() - askedMs < (isServedByOther ? otherPauseMs : leaderPauseMs)) continue;
       seen = state;
       this.#note.set(
         await this.#round().catch((error: unknown) => doubtOf(error, "the members stay as they are")),
@@ -69,7 +74,7 @@ export class MemberKeeper {
         ? !own().includes(ensemble.sid)
         : this.#peer.addressesOf(ensemble.sid) === null;
     const untilMs = steadyMs() + leaveMsMax;
-    let doubtUntilMs = steadyMs() + doubtMsMax;
+    let doubtUntilMs = (this.#size.failingSinceMs ?? steadyMs()) + doubtMsMax;
     for (let askedMs = -Infinity; life.state === "serving"; await delay(glanceMs)) {
       if (isOut() && machines.core !== null && this.#peer.leader === null)
         return log.info(
@@ -81,7 +86,8 @@ export class MemberKeeper {
         return log.warn(`this server stops, and its removal is not complete after ${leaveMsMax / 1000} s`);
       if (steadyMs() - askedMs < leaderPauseMs) continue;
       try {
-        const replicas = await source.replicas(own());
+        const timeoutMs = Math.max(lastQueryMs, Math.min(doubtMsMax, doubtUntilMs - steadyMs()));
+        const replicas = await source.replicas(own(), timeoutMs);
         if (replicas === 0 || ensemble.sid <= replicas) return;
         doubtUntilMs = Infinity;
       } catch (error) {
@@ -92,22 +98,60 @@ export class MemberKeeper {
     }
   }
 
-  /** Asks for the number of servers, and takes one step towards it if this server leads. */
+  /** Reads the desired size, and takes one step toward it if this server can. */
   async #round(): Promise<Trouble | null> {
     const { ensemble, source, serverOf } = this.#scaling;
     const { config } = this.#peer;
     const own = ownMembers(config, serverOf);
-    const replicas = await source.replicas(own);
+    const size = await this.#size.read(own);
+    const replicas = size.error === null ? size.replicas : size.joinLimit;
     if (this.#leads() && replicas > 0) {
       const going = new Set<bigint>();
-      for (const sid of own) if (sid > replicas && (await source.isGoing(sid))) going.add(sid);
+      // Members are never removed on a guess.
+      const surplus = size.error === null ? own.filter((sid) => sid > replicas) : [];
+      for (const sid of surplus) if (await source.isGoing(sid)) going.add(sid);
       const sight = { sid: ensemble.sid, config, replicas, following: this.#following(), going };
       const step = nextMembers(sight, serverOf);
       const hindrance = step === null ? null : await this.#unable(config, going);
       if (hindrance !== null) return hindrance;
       if (step !== null) this.#propose(step);
-    }
-    return this.#trouble(replicas);
+    } else if (size.error === null) this.#continueAlone(replicas);
+    return this.#trouble(size) ?? (size.error === null ? null : describeOutage(size.error));
+  }
+
+  /** Finishes 2 → 1 if the leaving server was killed before its removal. See `soleSurvivorConfig`. */
+  #continueAlone(replicas: number): void {
+    const { life, log, clock, turn } = this.#context;
+    const { ensemble, serverOf } = this.#scaling;
+    const peer = this.#peer;
+    clock.enter();
+    const contact = peer.contact();
+    if (life.state !== "serving" || contact.state !== "looking") return;
+    // If the other voter is running, an ordinary election succeeds first.
+    if (contact.forMs < this.#context.config.sessions.tickTimeMs) return;
+    const state = {
+      sid: ensemble.sid,
+      config: peer.config,
+      replicas,
+      currentEpoch: peer.currentEpoch,
+      isIntact: peer.lastZxid !== -1n && !contact.damage && !contact.waitReason,
+      lastSeen: sidsUpTo(sidMax).filter((sid) => peer.proposedAddressesOf(sid).length > 0),
+    };
+    const config = soleSurvivorConfig(state, serverOf);
+    if (config === null) return;
+    log.info(
+      "the other member stopped before its removal; this server has every acknowledged write and continues alone",
+    );
+    // An election stores and activates a newer configuration that it receives, even from a non-voter.
+    const vote = { leader: askerSidMin, zxid: -1n, electionEpoch: 0n, peerEpoch: 0n };
+    const notification = {
+      ...vote,
+      state: PeerState.LOOKING,
+      version: notificationVersion,
+      config: config.text,
+    };
+    life.guarded(() => peer.heard(askerSidMin, notification), undefined);
+    turn.request();
   }
 
   /** Whether this server leads, and no change is under way. */
@@ -133,7 +177,7 @@ export class MemberKeeper {
    * list whatever the leader commits, so none of them may stay, and those that go must be a minority.
    */
   async #unable(config: QuorumConfig, going: ReadonlySet<bigint>): Promise<Trouble | null> {
-    const { ensemble } = this.#scaling;
+    const { ensemble, source } = this.#scaling;
     // Otherwise a reconfiguration has made the list.
     if (counterOf(config.version) !== 0) return null;
     const { log, config: settings } = this.#context;
@@ -147,12 +191,12 @@ export class MemberKeeper {
     if (config.containsQuorum(able) && unable.every((sid) => going.has(sid))) return null;
     return {
       reason: `the members stay as they are, because ${named(unable)} may run without reconfigEnabled`,
-      advice: "restart them with the settings of this server, one after the other",
+      advice: `restart them one at a time with the settings of this server. To check one, ${source.steps.inspect(unable[0])}`,
     };
   }
 
   /** The core refuses the change if the list is not the one that it was made from, or lacks a majority. */
-  #propose({ kind, sid, config }: MemberStep): void {
+  #propose({ kind, sids, config }: MemberStep): void {
     const { life, log, clock, turn } = this.#context;
     if (life.state !== "serving" || !this.#leads() || this.#peer.config.version !== config.version) return;
     const body = ReconfigRequest.encode({
@@ -169,11 +213,11 @@ export class MemberKeeper {
     );
     turn.request();
     log.info(
-      `${kind === "add" ? "adding" : "removing"} server ${sid}: the members are to be ${named([...config.servers.keys()])}`,
+      `${kind === "add" ? "adding" : "removing"} ${named(sids)}: the members are to be ${named([...config.servers.keys()])}`,
     );
   }
 
-  #trouble(replicas: number): Trouble | null {
+  #trouble({ replicas, error }: Size): Trouble | null {
     const peer = this.#peer;
     const { config } = peer;
     const sight = {
@@ -181,6 +225,7 @@ export class MemberKeeper {
       config,
       proposed: sidsUpTo(sidMax).filter((sid) => !config.servers.has(sid) && peer.addressesOf(sid) !== null),
       replicas,
+      error,
       hasData: peer.lastZxid !== -1n,
       dataDir: this.#context.config.disk.dataDir,
     };

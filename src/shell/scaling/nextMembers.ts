@@ -1,3 +1,4 @@
+import { epochOf, zxidOf } from "../../../protocol/longs.ts";
 import { QuorumConfig } from "../../core/quorum/quorumConfig.ts";
 import { hasQuorumAddressesOf, type QuorumServer } from "../../core/quorum/quorumServer.ts";
 import type { Scaling } from "./scalingSettings.ts";
@@ -13,10 +14,10 @@ export interface LeaderSight {
   readonly going: ReadonlySet<bigint>;
 }
 
-/** One member more or less. */
+/** Adds one member, or removes some. */
 export interface MemberStep {
   readonly kind: "add" | "remove";
-  readonly sid: bigint;
+  readonly sids: readonly bigint[];
   readonly config: QuorumConfig;
 }
 
@@ -28,34 +29,65 @@ export function ownMembers({ servers }: QuorumConfig, serverOf: Scaling["serverO
 }
 
 /**
- * Returns the next change, or null if none is due or possible. Members that do not follow are removed first,
- * because that makes the majority safer. The leader is the last, so that the leader changes once at most.
+ * Returns the next change, or null if none is due or possible. All surplus members are removed in one
+ * reconfiguration: an intermediate one could make a terminating server essential to the quorum, as server 2
+ * is in 3 → 2 → 1. If too few of the remaining members follow for that, members are removed one at a time:
+ * first those that do not follow, and the leader last.
  */
 export function nextMembers(sight: LeaderSight, serverOf: Scaling["serverOf"]): MemberStep | null {
   const { sid: leader, config, replicas, following, going } = sight;
   if (replicas === 0) return null;
   const servers = [...config.servers.values()];
-  const step = (kind: MemberStep["kind"], sid: bigint, next: readonly QuorumServer[]): MemberStep => ({
+  const step = (kind: MemberStep["kind"], sids: bigint[], next: readonly QuorumServer[]): MemberStep => ({
     kind,
-    sid,
+    sids,
     config: new QuorumConfig(next, config.version),
   });
-  const rankOf = (sid: bigint): number => (sid === leader ? 2 : following.has(sid) ? 1 : 0);
-  const removals = ownMembers(config, serverOf)
-    .filter((sid) => sid > replicas && going.has(sid))
-    .sort((one, other) => rankOf(one) - rankOf(other) || Number(other - one))
-    .map((sid) =>
-      step(
-        "remove",
-        sid,
-        servers.filter((server) => server.sid !== sid),
-      ),
+  const remove = (sids: bigint[]): MemberStep =>
+    step(
+      "remove",
+      sids,
+      servers.filter(({ sid }) => !sids.includes(sid)),
     );
+  const rankOf = (sid: bigint): number => (sid === leader ? 2 : following.has(sid) ? 1 : 0);
+  const surplus = ownMembers(config, serverOf).filter((sid) => sid > replicas);
+  const terminating = surplus
+    .filter((sid) => going.has(sid))
+    .sort((one, other) => rankOf(one) - rankOf(other) || Number(other - one));
+  const removals = terminating.length === 0 ? [] : [surplus, ...terminating.map((sid) => [sid])].map(remove);
   const additions = [...following]
     .filter((sid) => sid > 0n && sid <= replicas && !config.servers.has(sid))
     .sort((one, other) => Number(one - other))
-    .map((sid) => step("add", sid, [...servers, serverOf(sid)]));
-  // A server that stays may be needed for the majority without one that goes.
-  const possible = [...removals, ...additions].filter((each) => each.config.containsQuorum(following));
-  return possible.at(0) ?? null;
+    .map((sid) => step("add", [sid], [...servers, serverOf(sid)]));
+  // A server that stays may be needed for the quorum of the new configuration.
+  return [...removals, ...additions].find((each) => each.config.containsQuorum(following)) ?? null;
+}
+
+/** The state of a server that has no leader. */
+export interface SurvivorState {
+  readonly sid: bigint;
+  readonly config: QuorumConfig;
+  readonly replicas: number;
+  readonly currentEpoch: number;
+  /** False if the server's data is missing, corrupt or unverified. */
+  readonly isIntact: boolean;
+  /** The members of the last proposed configuration, or of `config` if none is pending. */
+  readonly lastSeen: readonly bigint[];
+}
+
+/**
+ * Returns the configuration with which server 1 finishes 2 → 1 without the other voter, or null if that is
+ * not due or not safe. Every quorum of two voters includes server 1. So server 1 has logged every
+ * acknowledged write and every configuration that can be active, and the other voter cannot commit without
+ * it. The version is higher than any that the other voter can have, and lower than every future zxid.
+ */
+export function soleSurvivorConfig(state: SurvivorState, serverOf: Scaling["serverOf"]): QuorumConfig | null {
+  const { sid, config, replicas, currentEpoch, isIntact, lastSeen } = state;
+  const own = ownMembers(config, serverOf);
+  const isPair = config.servers.size === 2 && own.length === 2 && config.votingMembers.has(sid);
+  const isSettled = lastSeen.includes(sid) && lastSeen.every((member) => own.includes(member));
+  // A server can learn a configuration from a vote, without having synchronized with its leader.
+  const hasSynced = config.version > 0n && currentEpoch >= Math.max(1, epochOf(config.version));
+  if (sid !== 1n || replicas !== 1 || !isPair || !isSettled || !isIntact || !hasSynced) return null;
+  return new QuorumConfig([serverOf(sid)], zxidOf(currentEpoch + 1, 0));
 }

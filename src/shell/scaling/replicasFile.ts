@@ -1,18 +1,29 @@
 import { readFile } from "node:fs/promises";
+import { join } from "node:path";
 import { errorCode, errorText } from "../../core/thrown.ts";
 import { ZabraError } from "../../core/zabraError.ts";
 import { shellWord } from "../shellWord.ts";
-import type { SizeSource } from "./sizeSource.ts";
+import type { OperatorSteps, SizeSource } from "./sizeSource.ts";
+import { named } from "./troubleNote.ts";
 
 /** A file with the number of servers, which all of them read. Without the file, nobody is removed. */
 export class ReplicasFile implements SizeSource {
   readonly name: string;
-  readonly #firstCount: number;
+  /** A container beyond the first list may be running without being wanted. */
+  readonly defaultJoinLimit: number;
+  readonly steps: OperatorSteps = {
+    scale: (replicas) => `run: echo ${replicas} >${shellWord(this.name)}`,
+    initialize: (sids, dataDir) =>
+      `run this in ${named(sids)}, followed by a restart: touch ${shellWord(join(dataDir, "initialize"))}`,
+    deleteData: (sids) => `stop ${named(sids)}, empty dataDir and dataLogDir, and start again`,
+    inspect: (sid) => `see whether server ${sid} is running, and read its log`,
+    shell: (sid) => `run this in server ${sid}: zkCli.sh`,
+  };
 
   /** @param firstCount Number of servers in the first list. */
   constructor(file: string, firstCount: number) {
     this.name = file;
-    this.#firstCount = firstCount;
+    this.defaultJoinLimit = firstCount;
   }
 
   async replicas(members: readonly bigint[]): Promise<number> {
@@ -20,13 +31,15 @@ export class ReplicasFile implements SizeSource {
     try {
       text = (await readFile(this.name, "utf8")).trim();
     } catch (error) {
-      if (errorCode(error) === "ENOENT") return Math.max(this.#firstCount, ...members.map(Number));
-      throw new ZabraError(`${this.name} cannot be read: ${errorText(error)}`, "let the server read it");
+      if (errorCode(error) === "ENOENT") return Math.max(this.defaultJoinLimit, ...members.map(Number));
+      throw new ZabraError(`${this.name} cannot be read: ${errorText(error)}`, "make the file readable", {
+        code: "NOT_NOW",
+      });
     }
     if (/^\d{1,3}$/.test(text)) return Number(text);
     throw new ZabraError(
       `${this.name} has ${JSON.stringify(text.slice(0, 20))}, which is no number of servers`,
-      `write one: ${this.command(3n)}`,
+      `write the number into the file. For the current size, ${this.steps.scale(BigInt(members.length || this.defaultJoinLimit))}`,
     );
   }
 
@@ -36,10 +49,14 @@ export class ReplicasFile implements SizeSource {
   }
 
   highestWithVolume(): Promise<number> {
-    return Promise.resolve(this.#firstCount);
+    return Promise.resolve(this.defaultJoinLimit);
   }
 
-  command(replicas: bigint): string {
-    return `echo ${replicas} >${shellWord(this.name)}`;
+  declaredReplicas(): Promise<null> {
+    return Promise.resolve(null);
+  }
+
+  estimateHighestWithVolume(): Promise<number> {
+    return this.highestWithVolume();
   }
 }

@@ -55,11 +55,12 @@ function sourceOf(env: Environment): SizeSource {
       "ZABRA_MEMBER_ADDRESS needs one place that tells the number of servers",
       "set either ZABRA_STATEFULSET or ZABRA_REPLICAS_FILE",
     );
-  if (set === "") return new ReplicasFile(file, first.match(/\bserver\./g)?.length ?? 1);
+  const firstCount = first.match(/\bserver\./g)?.length ?? 1;
+  if (set === "") return new ReplicasFile(file, firstCount);
   if (!/^[a-z0-9][a-z0-9.-]*$/.test(set))
     throw new ZabraError(
       `ZABRA_STATEFULSET=${set} is no name in Kubernetes`,
       "write that of the StatefulSet",
     );
-  return new StatefulSet(set, env);
+  return new StatefulSet(set, env, firstCount);
 }

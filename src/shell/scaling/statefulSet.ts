@@ -1,29 +1,38 @@
+import { lookup } from "node:dns/promises";
 import { readFile } from "node:fs/promises";
 import { get } from "node:https";
+import { isIP } from "node:net";
 import { json } from "node:stream/consumers";
 import { errorText } from "../../core/thrown.ts";
 import { ZabraError } from "../../core/zabraError.ts";
 import type { Environment } from "../config/jvmOptionPlaces.ts";
+import { PodCommands, serviceAccountDir } from "./podCommands.ts";
 import type { SizeSource } from "./sizeSource.ts";
+import { sidMax } from "./troubleNote.ts";
 
-/** Where Kubernetes puts the token of a pod, its namespace, and the authority of the API server. */
-const accountFolder = "/var/run/secrets/kubernetes.io/serviceaccount";
-const answerMsMax = 5000;
+const requestTimeoutMs = 5000;
 
-/** The StatefulSet of this pod, as the API server tells of it. The pod with the ordinal 0 is server 1. */
+/** The StatefulSet of this pod, read from the API server. The pod with ordinal 0 is server 1. */
 export class StatefulSet implements SizeSource {
   readonly name: string;
+  readonly steps: PodCommands;
+  /** Kubernetes runs only the pods that are wanted. */
+  readonly defaultJoinLimit = sidMax;
   readonly #set: string;
   readonly #env: Environment;
+  readonly #firstCount: number;
 
-  constructor(set: string, env: Environment) {
+  /** @param firstCount Number of servers in ZOO_SERVERS. */
+  constructor(set: string, env: Environment, firstCount: number) {
     this.name = `the StatefulSet ${set}`;
+    this.steps = new PodCommands(set, env);
     this.#set = set;
     this.#env = env;
+    this.#firstCount = firstCount;
   }
 
-  async replicas(): Promise<number> {
-    const set = await this.#get("apis/apps/v1", `statefulsets/${this.#set}`);
+  async replicas(_members: readonly bigint[], timeoutMs = requestTimeoutMs): Promise<number> {
+    const set = await this.#get("apis/apps/v1", `statefulsets/${this.#set}`, timeoutMs);
     if (set === null)
       throw new ZabraError(`there is no StatefulSet ${this.#set}`, "write its name into ZABRA_STATEFULSET");
     if (field(set, "metadata", "deletionTimestamp") !== undefined) return 0;
@@ -51,37 +60,58 @@ export class StatefulSet implements SizeSource {
     return highest;
   }
 
-  command(replicas: bigint): string {
-    return `kubectl scale statefulset/${this.#set} --replicas=${replicas}`;
+  declaredReplicas(): Promise<number | null> {
+    return this.#readChartValue("replicas");
   }
 
-  /** Resolves with an object of this pod's namespace, or null if there is none. */
-  async #get(group: string, what: string): Promise<unknown> {
-    const { status, body } = await this.#ask(group, what).catch((error: unknown) => {
+  /** The headless Service has one address for each pod, including pods whose server does not listen yet. */
+  async estimateHighestWithVolume(ownHost: string): Promise<number> {
+    const service = isIP(ownHost) === 0 ? /^[^.]+\.(.+)/.exec(ownHost)?.[1] : undefined;
+    const addresses = service === undefined ? [] : await lookup(service, { all: true }).catch(() => []);
+    return Math.max(
+      (await this.declaredReplicas()) ?? this.#firstCount,
+      (await this.#readChartValue("volumes")) ?? 0,
+      addresses.filter(({ family }) => family === addresses[0].family).length,
+    );
+  }
+
+  /** Reads a number from the chart's ConfigMap, which the kubelet keeps up to date without a pod's token. */
+  async #readChartValue(key: string): Promise<number | null> {
+    const directory = this.#env["ZABRA_SIZE_DIR"];
+    const text = directory ? (await readFile(`${directory}/${key}`, "utf8").catch(() => "")).trim() : "";
+    return /^\d{1,3}$/.test(text) ? Number(text) : null;
+  }
+
+  /** Resolves with an object in this pod's namespace, or null if there is none. */
+  async #get(group: string, what: string, timeoutMs = requestTimeoutMs): Promise<unknown> {
+    const { status, body } = await this.#ask(group, what, timeoutMs).catch((error: unknown) => {
       throw new ZabraError(
-        `the API server of Kubernetes cannot be asked for ${what}: ${errorText(error)}`,
-        "the pod needs the token of its service account, and a way to the API server",
+        `the Kubernetes API server cannot be queried for ${what}: ${errorText(error)}`,
+        "mount the service account token in the pods and allow egress to the API server",
+        { code: "NOT_NOW" },
       );
     });
     if (status === 200) return body;
     if (status === 404) return null;
     throw new ZabraError(
-      `the API server of Kubernetes answers ${status} when it is asked for ${what}`,
-      status === 403 ? "give the service account of the pod the Role of kubernetes.yaml" : "see its log",
+      `the Kubernetes API server answers ${status} to a request for ${what}`,
+      status === 403
+        ? "grant the pods' service account the Role that lets it get this StatefulSet, get pods and list persistentvolumeclaims"
+        : "check the API server",
+      { code: "NOT_NOW" },
     );
   }
 
-  async #ask(group: string, what: string): Promise<{ status: number; body: unknown }> {
+  async #ask(group: string, what: string, timeoutMs: number): Promise<{ status: number; body: unknown }> {
     const { KUBERNETES_SERVICE_HOST: host, KUBERNETES_SERVICE_PORT: port } = this.#env;
     if (host === undefined) throw new Error("KUBERNETES_SERVICE_HOST is not set");
     // The token is replaced from time to time.
-    const [token, ca, namespace] = await Promise.all(
-      ["token", "ca.crt", "namespace"].map((name) => readFile(`${accountFolder}/${name}`, "utf8")),
-    );
+    const read = (name: string): Promise<string> => readFile(`${serviceAccountDir}/${name}`, "utf8");
+    const [token, ca, namespace] = [await read("token"), await read("ca.crt"), await read("namespace")];
     const path = `/${group}/namespaces/${namespace.trim()}/${what}`;
     const headers = { authorization: `Bearer ${token.trim()}`, accept: "application/json" };
     return new Promise((resolve, reject) => {
-      get({ host, port, path, headers, ca, signal: AbortSignal.timeout(answerMsMax) }, (answer) => {
+      get({ host, port, path, headers, ca, signal: AbortSignal.timeout(Math.ceil(timeoutMs)) }, (answer) => {
         const { statusCode: status = 0 } = answer;
         if (status === 200) return void json(answer).then((body) => resolve({ status, body }), reject);
         answer.on("error", reject).resume();

@@ -5,21 +5,28 @@ import { Notice, ZabraError } from "../../core/zabraError.ts";
 import { steadyMs } from "../../node/realTime.ts";
 import type { Log } from "../log/log.ts";
 
-/** Why the members are not those that are asked for, and what to do. Neither has a line break. */
+/** Why the members differ from the desired ones, and what to do. No text has a line break. */
 export interface Trouble {
   readonly reason: string;
   readonly advice: string;
+  /** What is or may be lost. Absent if no data is at risk. */
+  readonly loss?: string;
+  /** True if nothing is wrong with the ensemble, so the message is only informational. */
+  readonly isNote?: boolean;
 }
 
+/** A session ID has one byte for its server. */
+export const sidMax = 255;
 const fileName = "members.trouble";
 
-/** Tells of a trouble that lasts: once in the log, and in a file of dataDir for `zabra doctor`. */
+/** Reports a persistent problem: once in the log, and in a file in dataDir for `zabra doctor`. */
 export class TroubleNote {
   readonly #file: string;
   readonly #log: Pick<Log, "info" | "warn">;
   readonly #patienceMs: number;
   #sinceMs = Infinity;
-  #told: string | null = null;
+  #isNote = false;
+  #reported: Trouble | null = null;
 
   /** @param patienceMs What is over sooner belongs to an ordinary start or change. */
   constructor(dataDir: string, log: Pick<Log, "info" | "warn">, patienceMs: number) {
@@ -29,22 +36,35 @@ export class TroubleNote {
     this.#keep(null);
   }
 
-  /** Takes the present trouble; null for none. */
+  /** Records the current problem, or null if there is none. */
   set(trouble: Trouble | null): void {
-    this.#sinceMs = trouble === null ? Infinity : Math.min(this.#sinceMs, steadyMs());
-    if (trouble !== null && steadyMs() - this.#sinceMs < this.#patienceMs) return;
-    const text = trouble === null ? null : new Notice("warn", trouble.reason, trouble.advice).text;
-    if (text === this.#told) return;
-    this.#told = text;
-    if (text === null) this.#log.info("the last warning about the members does not hold any more");
-    else this.#log.warn(text);
-    this.#keep(trouble);
+    const isNote = trouble?.isNote === true;
+    const isWarningOver = this.#reported?.isNote !== true && isNote;
+    if (this.#reported !== null && (trouble === null || isWarningOver)) {
+      this.#log.info("the last message about the members no longer applies");
+      this.#keep((this.#reported = null));
+    }
+    if (trouble === null || isNote !== this.#isNote) this.#sinceMs = Infinity;
+    this.#isNote = isNote;
+    if (trouble === null) return;
+    this.#sinceMs = Math.min(this.#sinceMs, steadyMs());
+    const reported = this.#reported;
+    if (steadyMs() - this.#sinceMs < this.#patienceMs) return;
+    if (reported?.reason === trouble.reason && reported.advice === trouble.advice) return;
+    const { text } = new Notice("warn", trouble.reason, trouble.advice);
+    if (!isNote) this.#log.warn(text);
+    else if (reported === null) this.#log.info(text);
+    this.#keep((this.#reported = trouble));
   }
 
   #keep(trouble: Trouble | null): void {
     try {
       if (trouble === null) rmSync(this.#file, { force: true });
-      else writeFileSync(this.#file, `${trouble.reason}\n${trouble.advice}\n`);
+      else {
+        const { reason, advice, loss = "", isNote = false } = trouble;
+        const lines = [reason, advice, loss, isNote ? "note" : ""];
+        writeFileSync(this.#file, lines.map((line) => `${line.replaceAll("\n", " ")}\n`).join(""));
+      }
     } catch (error) {
       this.#log.warn(
         `${this.#file} cannot be written, so zabra doctor is not up to date: ${errorText(error)}`,
@@ -56,8 +76,12 @@ export class TroubleNote {
 /** Returns what the server of this folder has noted last, or null. */
 export function readTrouble(dataDir: string): Trouble | null {
   try {
-    const [reason, advice = ""] = readFileSync(join(dataDir, fileName), "utf8").split("\n");
-    return reason === "" ? null : { reason, advice };
+    const [reason, advice = "", loss = "", weight] = readFileSync(join(dataDir, fileName), "utf8").split(
+      "\n",
+    );
+    return reason === ""
+      ? null
+      : { reason, advice, isNote: weight === "note", ...(loss === "" ? {} : { loss }) };
   } catch {
     return null;
   }
@@ -66,7 +90,7 @@ export function readTrouble(dataDir: string): Trouble | null {
 /** Returns the trouble of a source that cannot be asked. Throws any other error again. */
 export function doubtOf(error: unknown, effect: string): Trouble {
   if (!(error instanceof ZabraError)) throw error;
-  return { reason: `${effect}, because ${error.reason.replaceAll("\n", " ")}`, advice: error.advice };
+  return { reason: `${effect}, because ${error.reason}`, advice: error.advice };
 }
 
 /** Returns "server 4" or "servers 4, 5". */

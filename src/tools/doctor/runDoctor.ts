@@ -14,6 +14,7 @@ import { examineConfig } from "./examineConfig.ts";
 import { examineData } from "./examineData.ts";
 import { examineServers } from "./examineServers.ts";
 import { asOwner } from "./ownerFindings.ts";
+import { adaptToPod } from "./podFindings.ts";
 
 const help = `Usage: zabra doctor <zoo.cfg | dataDir | host:port[,host:port...]> [options]
 
@@ -58,8 +59,11 @@ export async function runDoctor(words: readonly string[]): Promise<ExitCode> {
     throw new ZabraError(
       "name a zoo.cfg, a data folder or a server, as in zabra doctor /etc/zookeeper/zoo.cfg",
     );
-  const look = (): Promise<Examined> =>
-    withProgress(`examining ${name}`, () => examine(name, values.logs, form));
+  const look = async (): Promise<Examined> => {
+    const examined = await withProgress(`examining ${name}`, () => examine(name, values.logs, form));
+    const { place } = examined;
+    return place === null ? examined : { ...examined, findings: adaptToPod(examined, place, process.env) };
+  };
   const print = (diagnosis: Diagnosis): void => {
     process.stdout.write(values.json ? diagnosisJson(diagnosis) : diagnosisText(diagnosis));
   };

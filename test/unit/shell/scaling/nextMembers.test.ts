@@ -2,12 +2,17 @@ import { expect } from "chai";
 import fc from "fast-check";
 import { QuorumConfig } from "../../../../src/core/quorum/quorumConfig.ts";
 import { parseQuorumServer, type QuorumServer } from "../../../../src/core/quorum/quorumServer.ts";
+import { ZabraError } from "../../../../src/core/zabraError.ts";
 import {
   whyNoLeader,
   whyOtherMembers,
   type MemberSight,
 } from "../../../../src/shell/scaling/memberTroubles.ts";
-import { nextMembers } from "../../../../src/shell/scaling/nextMembers.ts";
+import {
+  nextMembers,
+  soleSurvivorConfig,
+  type SurvivorState,
+} from "../../../../src/shell/scaling/nextMembers.ts";
 import { StatefulSet } from "../../../../src/shell/scaling/statefulSet.ts";
 
 const serverOf = (sid: bigint): QuorumServer => parseQuorumServer(sid, `zoo${sid}:2888:3888;2181`);
@@ -26,9 +31,10 @@ describe("nextMembers", () => {
     ["adds one server at a time, the lowest first", "123", 5, "12354", "", "add 4"],
     ["adds no server that has not caught up", "123", 5, "123", "", null],
     ["adds no server beyond the number", "123", 3, "1234", "", null],
-    ["removes the highest first", "12345", 3, "12345", "45", "remove 5"],
-    ["removes one that does not follow before one that does", "12345", 3, "1235", "45", "remove 4"],
-    ["removes the leader last", "12345", 3, "51234", "45", "remove 4"],
+    ["removes all surplus members at once", "12345", 3, "12345", "45", "remove 4,5"],
+    ["never passes through two voters on the way to one", "123", 1, "123", "3", "remove 2,3"],
+    ["removes one member if the rest has no quorum yet", "12345", 2, "1345", "345", "remove 5"],
+    ["falls back to removing the leader last", "12345", 2, "5134", "345", "remove 4"],
     ["removes the leader", "1234", 3, "4123", "4", "remove 4"],
     ["removes no member whose pod runs on", "12345", 3, "123", "", null],
     ["removes no member within the number", "123", 3, "12", "3", null],
@@ -42,10 +48,10 @@ describe("nextMembers", () => {
         { ...sight, following: new Set(sids(following)), going: new Set(sids(going)) },
         serverOf,
       );
-      expect(step && `${step.kind} ${step.sid}`).to.equal(expected);
+      expect(step && `${step.kind} ${step.sids.join()}`).to.equal(expected);
     });
 
-  it("changes one member, keeps a majority, and names the version that it goes by", () => {
+  it("changes only the members that it names, keeps a majority, and names the version that it goes by", () => {
     const some = fc.subarray(sids("1234567"), { minLength: 1 });
     fc.assert(
       fc.property(some, some, some, fc.nat(7), (members, following, going, replicas) => {
@@ -56,9 +62,9 @@ describe("nextMembers", () => {
         );
         if (step === null) return;
         const next = [...step.config.votingMembers];
-        expect(sids("1234567").filter((sid) => members.includes(sid) !== next.includes(sid))).to.deep.equal([
-          step.sid,
-        ]);
+        expect(sids("1234567").filter((sid) => members.includes(sid) !== next.includes(sid))).to.have.members(
+          step.sids,
+        );
         expect(2 * next.filter((sid) => following.includes(sid)).length).to.be.above(next.length);
         expect(step.config.version).to.equal(7n);
       }),
@@ -66,13 +72,47 @@ describe("nextMembers", () => {
   });
 });
 
+describe("soleSurvivorConfig", () => {
+  const state: SurvivorState = {
+    sid: 1n,
+    config: listOf("12").withVersion(0x3_00000005n),
+    replicas: 1,
+    currentEpoch: 4,
+    isIntact: true,
+    lastSeen: sids("12"),
+  };
+
+  it("lets server 1 of two continue alone, with a version above its epoch's zxids", () => {
+    for (const lastSeen of ["12", "1"].map(sids)) {
+      const config = soleSurvivorConfig({ ...state, lastSeen }, serverOf);
+      expect([config?.version, config?.votingMembers]).to.deep.equal([0x5_00000000n, new Set([1n])]);
+    }
+  });
+
+  const unsafe: Record<string, Partial<SurvivorState>> = {
+    "two other voters may have acknowledged writes": { config: listOf("123"), lastSeen: sids("1") },
+    "a larger configuration may be active": { lastSeen: sids("123") },
+    "a configuration without it may be active": { lastSeen: sids("2") },
+    "its data is not intact": { isIntact: false },
+    "it only heard of the configuration": { currentEpoch: 2 },
+    "the other member was added by hand": { config: listOf("19"), lastSeen: sids("19") },
+    "two servers are wanted": { replicas: 2 },
+    "it is the server that leaves": { sid: 2n },
+  };
+  for (const [title, change] of Object.entries(unsafe))
+    it(`does not let a server continue alone if ${title}`, () => {
+      expect(soleSurvivorConfig({ ...state, ...change }, serverOf)).to.equal(null);
+    });
+});
+
 describe("troubles with the members", () => {
-  const rules = { source: new StatefulSet("zoo", {}), serverOf };
+  const rules = { source: new StatefulSet("zoo", { ZABRA_NAMESPACE: "prod" }, 3), serverOf };
   const sightOf = (members: string, replicas: number, more: Partial<MemberSight> = {}): MemberSight => ({
     sid: 1n,
     config: listOf(members),
     proposed: [],
     replicas,
+    error: null,
     hasData: true,
     dataDir: "/data",
     ...more,
@@ -82,18 +122,48 @@ describe("troubles with the members", () => {
       ?.advice;
 
   it("names the number that brings a majority back, also for a member that was only proposed", () => {
-    expect(advice(sightOf("123", 1), "23", "")).to.include("kubectl scale statefulset/zoo --replicas=3");
+    expect(advice(sightOf("123", 1), "23", "")).to.include(
+      "kubectl -n prod scale statefulset/zoo --replicas=3",
+    );
     expect(advice(sightOf("1", 1, { proposed: [2n] }), "", "")).to.include("--replicas=2");
   });
 
   it("gives a vote to so few empty servers that they cannot elect each other", () => {
-    expect(advice(sightOf("123", 3), "", "23")).to.include("initialize in server 2 and no other");
-    expect(advice(sightOf("12345", 5), "", "2345")).to.include("initialize in servers 2, 3 and no other");
+    expect(advice(sightOf("123", 3), "", "23")).to.match(
+      /server 2 and no other.*: kubectl -n prod exec zoo-1 -- touch \/data\/initialize && kubectl -n prod delete pod zoo-1$/,
+    );
+    expect(advice(sightOf("12345", 5), "", "2345")).to.include("to servers 2, 3 and no other");
   });
 
   it("gives none while a server with data is away, or if none has data", () => {
-    expect(advice(sightOf("12345", 5), "2", "345")).to.equal("first start server 2");
+    expect(advice(sightOf("12345", 5), "2", "345")).to.match(/^first start server 2\..* logs zoo-1$/);
     expect(advice(sightOf("1", 3, { hasData: false }), "", "")).to.include("restore a backup");
+  });
+
+  it("advises Helm instead of kubectl scale under the chart", () => {
+    const env = { ZABRA_SCALE_COMMAND: "helm upgrade zoo chart --set replicas={replicas}" };
+    const contact = { state: "looking", forMs: 0, silent: sids("23") } as const;
+    const trouble = whyNoLeader(sightOf("123", 1), contact, {
+      source: new StatefulSet("zoo", env, 3),
+      serverOf,
+    });
+    expect(trouble?.advice)
+      .to.match(/: helm upgrade zoo chart --set replicas=3$/)
+      .and.not.include("kubectl");
+  });
+
+  it("does not claim that nothing is lost if a majority has lost its volumes", () => {
+    const contact = { state: "looking", forMs: 0, silent: [], withoutData: sids("23") } as const;
+    expect(whyNoLeader(sightOf("123", 3), contact, rules)?.loss).to.match(/^not known/);
+  });
+
+  it("reports a changed size, and only that, while the API server cannot be queried", () => {
+    const error = new ZabraError("the API server answers 403", "grant the Role", { code: "NOT_NOW" });
+    expect(whyOtherMembers(sightOf("123", 3, { error }), [], rules)).to.equal(null);
+    expect(whyOtherMembers(sightOf("12345", 3, { error, replicas: null }), [], rules)).to.equal(null);
+    expect(whyOtherMembers(sightOf("12345", 3, { error }), [], rules)?.reason).to.match(
+      /size is 3.*still include servers 4, 5.*answers 403/,
+    );
   });
 
   it("does not blame a lost volume if the others are a majority", () => {

@@ -2,7 +2,10 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect } from "chai";
+import { ZabraError } from "../../../../src/core/zabraError.ts";
 import { loadConfig } from "../../../../src/shell/config/loadConfig.ts";
+import { DesiredSize } from "../../../../src/shell/scaling/desiredSize.ts";
+import { describeOutage } from "../../../../src/shell/scaling/memberTroubles.ts";
 import { readScaling, type Scaling } from "../../../../src/shell/scaling/scalingSettings.ts";
 import { TroubleNote } from "../../../../src/shell/scaling/troubleNote.ts";
 import { withScalingFinding } from "../../../../src/tools/doctor/scalingFindings.ts";
@@ -61,6 +64,49 @@ describe("members that follow a number", () => {
     expect(await source.replicas([1n]).catch(String)).to.include("is no number of servers");
     writeFileSync(source.name, "1\n");
     expect(await source.replicas([1n, 5n])).to.equal(1);
+  });
+
+  const withoutApi = { ZABRA_REPLICAS_FILE: "", ZABRA_STATEFULSET: "zoo" };
+
+  it("follow the chart's size while the API server cannot be queried", async () => {
+    const { source } = read({ ...withoutApi, ZABRA_SIZE_DIR: folder });
+    const size = new DesiredSize(source);
+    expect(await size.read([])).to.include({ replicas: null, joinLimit: 255 });
+    expect(await source.estimateHighestWithVolume("zoo1")).to.equal(3);
+    writeFileSync(join(folder, "replicas"), "1");
+    expect(await size.read([])).to.include({ replicas: 1, joinLimit: 1 });
+    expect(await source.estimateHighestWithVolume("zoo1")).to.equal(1);
+    writeFileSync(join(folder, "volumes"), "5");
+    expect(await source.estimateHighestWithVolume("zoo1")).to.equal(5);
+  });
+
+  it("add no server right after the source has failed, because a scale-down may be under way", async () => {
+    const { source } = read();
+    const size = new DesiredSize(source);
+    writeFileSync(source.name, "3");
+    expect(await size.read([])).to.deep.equal({ error: null, replicas: 3 });
+    writeFileSync(source.name, "");
+    expect(await size.read([])).to.include({ replicas: 3, joinLimit: 0 });
+  });
+
+  it("report missing API access once, as information", () => {
+    const lines: string[] = [];
+    const note = new TroubleNote(
+      folder,
+      { info: () => void lines.push("info"), warn: () => void lines.push("warn") },
+      0,
+    );
+    for (const reason of ["timeout", "refused"])
+      note.set(describeOutage(new ZabraError(reason, "", { code: "NOT_NOW" })));
+    expect(lines).to.deep.equal(["info"]);
+    expect(withScalingFinding([], folder).map(({ weight }) => weight)).to.deep.equal(["note"]);
+  });
+
+  it("replace the doctor's guess at what is lost", () => {
+    const log = { info: () => undefined, warn: () => undefined };
+    new TroubleNote(folder, log, 0).set({ reason: "volumes are lost", advice: "decide", loss: "not known" });
+    const guess = { kind: "server", weight: "refused", cause: "", loss: "nothing", next: null } as const;
+    expect(withScalingFinding([guess], folder)[0]).to.include({ loss: "not known" });
   });
 
   it("tell a trouble that lasts to the log once, and to the doctor until it is over", () => {

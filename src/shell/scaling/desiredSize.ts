@@ -1,0 +1,65 @@
+import { ZabraError } from "../../core/zabraError.ts";
+import { steadyMs } from "../../node/realTime.ts";
+import type { SizeSource } from "./sizeSource.ts";
+
+/** The pods of a scale-down that began just before an outage have stopped after this time. */
+const terminationMsMax = 60_000;
+
+/** The desired size. If the source has failed, it is only the best guess, and no member may be removed. */
+export type Size =
+  | { readonly error: null; readonly replicas: number }
+  | {
+      readonly error: ZabraError;
+      /** Null if neither the source nor a Helm release has provided a size. */
+      readonly replicas: number | null;
+      /** The highest server ID that may become a member. */
+      readonly joinLimit: number;
+    };
+
+/** Tracks the desired size through outages of its source. */
+export class DesiredSize {
+  readonly #source: SizeSource;
+  /** The last answer, and the size that the Helm release declared at that time. */
+  #last: { readonly replicas: number; readonly declared: number | null } | null = null;
+  #outage: { readonly error: ZabraError; readonly sinceMs: number } | null = null;
+  #retry: Promise<unknown> | null = null;
+
+  constructor(source: SizeSource) {
+    this.#source = source;
+  }
+
+  /** When the current outage began, or null if the source answers. */
+  get failingSinceMs(): number | null {
+    return this.#outage?.sinceMs ?? null;
+  }
+
+  /** During an outage, retries in the background so that a source that hangs delays nothing. */
+  async read(members: readonly bigint[]): Promise<Size> {
+    let outage = this.#outage;
+    if (outage !== null) this.#retry ??= this.#query(members).finally(() => (this.#retry = null));
+    else {
+      const answer = await this.#query(members);
+      if (typeof answer === "number") return { error: null, replicas: answer };
+      outage = answer;
+    }
+    const [declared, last] = [await this.#source.declaredReplicas(), this.#last];
+    const replicas = last !== null && last.declared === declared ? last.replicas : declared;
+    // A server that has just been removed still follows. It must not become a member again.
+    const mayBeShrinking = last !== null && steadyMs() - outage.sinceMs < terminationMsMax;
+    const joinLimit = mayBeShrinking ? 0 : (replicas ?? this.#source.defaultJoinLimit);
+    return { error: outage.error, replicas, joinLimit };
+  }
+
+  async #query(members: readonly bigint[]): Promise<number | { error: ZabraError; sinceMs: number }> {
+    const startMs = steadyMs();
+    try {
+      const replicas = await this.#source.replicas(members);
+      this.#last = { replicas, declared: await this.#source.declaredReplicas() };
+      this.#outage = null;
+      return replicas;
+    } catch (thrown) {
+      const error = thrown instanceof ZabraError ? thrown : new ZabraError(String(thrown));
+      return (this.#outage = { error, sinceMs: this.#outage?.sinceMs ?? startMs });
+    }
+  }
+}

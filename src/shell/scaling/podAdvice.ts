@@ -1,0 +1,29 @@
+import { ZabraError, type ProblemCode } from "../../core/zabraError.ts";
+import type { Environment } from "../config/jvmOptionPlaces.ts";
+import { findOwnPod } from "./podCommands.ts";
+
+const dataCodes: readonly ProblemCode[] = [
+  "DAMAGED_LOG",
+  "DAMAGED_SNAPSHOT",
+  "EPOCHS",
+  "GAP",
+  "MISSING_FOLDER",
+  "MIXED_FOLDERS",
+  "NO_SNAPSHOT",
+];
+
+/**
+ * Returns the text that follows a startup error in a pod, or null outside a pod. The container exits, so
+ * `kubectl exec` cannot run the doctor or change a file there.
+ */
+export function startupAdviceForPod(error: unknown, env: Environment): string | null {
+  const pod = findOwnPod(env);
+  if (pod === null) return null;
+  const { commands, sid } = pod;
+  const code = error instanceof ZabraError ? error.code : "FAILED";
+  if (code === "REFUSED") return `. In this pod, ${commands.settingsHint}`;
+  const shell = `open a shell on the volumes with \`${commands.execInCopy(sid, "sh")}\`, and run \`zabra doctor /data --logs /datalog\` in it`;
+  return dataCodes.includes(code)
+    ? `. ${commands.refillHint(sid)}. Otherwise, ${shell}`
+    : `. For details, ${shell}`;
+}

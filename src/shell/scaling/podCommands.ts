@@ -1,0 +1,110 @@
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
+import type { Environment } from "../config/jvmOptionPlaces.ts";
+import { shellWord } from "../shellWord.ts";
+import type { OperatorSteps } from "./sizeSource.ts";
+
+/** Where Kubernetes mounts a pod's token, its namespace, and the CA of the API server. */
+export const serviceAccountDir = "/var/run/secrets/kubernetes.io/serviceaccount";
+
+/** Builds the commands that an operator runs outside the pods, for the chart and for the plain manifest. */
+export class PodCommands implements OperatorSteps {
+  readonly #set: string;
+  readonly #env: Environment;
+  readonly #kubectl: string;
+
+  constructor(set: string, env: Environment) {
+    this.#set = set;
+    this.#env = env;
+    const namespace = env["ZABRA_NAMESPACE"] || readNamespace();
+    this.#kubectl = namespace === "" ? "kubectl" : `kubectl -n ${shellWord(namespace)}`;
+  }
+
+  /** Helm owns `spec.replicas`: after `kubectl scale`, Helm 4 fails with a field conflict. */
+  scale(replicas: bigint): string {
+    const helm = this.#env["ZABRA_SCALE_COMMAND"];
+    return helm
+      ? `run this with the chart that you installed: ${helm.replaceAll("{replicas}", `${replicas}`)}`
+      : `run: ${this.#kubectl} scale statefulset/${this.#set} --replicas=${replicas}`;
+  }
+
+  initialize(sids: readonly bigint[], dataDir: string): string {
+    const touch = `touch ${shellWord(join(dataDir, "initialize"))}`;
+    return `run: ${[...sids.map((sid) => this.exec(sid, touch)), this.restart(sids)].join(" && ")}`;
+  }
+
+  deleteData(sids: readonly bigint[]): string {
+    return `run: ${this.#deleteVolumes(sids)}`;
+  }
+
+  /** Explains how to replace the data of a server with the leader's. */
+  refillHint(sid: bigint): string {
+    return `If the other servers have a leader, it refills this server after \`${this.#deleteVolumes([sid])}\``;
+  }
+
+  inspect(sid: bigint): string {
+    const pod = this.#pod(sid);
+    return `run: ${this.#kubectl} describe pod ${pod} && ${this.#kubectl} logs ${pod}`;
+  }
+
+  shell(sid: bigint): string {
+    return `run: ${this.#kubectl} exec -it ${this.#pod(sid)} -- zkCli.sh`;
+  }
+
+  /** Returns the command that runs `command` in the server's container. */
+  exec(sid: bigint, command: string): string {
+    return `${this.#kubectl} exec ${this.#pod(sid)} -- ${command}`;
+  }
+
+  /**
+   * Returns the command that runs `command` on the volumes of a server that does not start. `kubectl exec`
+   * needs a running container, so it uses a temporary copy of the pod, which has no zoo.cfg.
+   */
+  execInCopy(sid: bigint, command: string): string {
+    const [kubectl, pod] = [this.#kubectl, this.#pod(sid)];
+    return (
+      `${kubectl} debug ${pod} --copy-to=${pod}-debug --same-node --container=zookeeper --profile=restricted ` +
+      `-- sleep 3600 && ${kubectl} wait --for=condition=Ready --timeout=5m pod/${pod}-debug && ` +
+      `${kubectl} exec -it ${pod}-debug -- ${command}; ${kubectl} delete pod ${pod}-debug --now`
+    );
+  }
+
+  restart(sids: readonly bigint[]): string {
+    return `${this.#kubectl} delete pod ${sids.map((sid) => this.#pod(sid)).join(" ")}`;
+  }
+
+  /** Says where a setting is changed. An edit of zoo.cfg would be lost with the pod. */
+  get settingsHint(): string {
+    return this.#env["ZABRA_SCALE_COMMAND"]
+      ? "zoo.cfg is generated, so change settings in the chart's value config and run helm upgrade"
+      : `zoo.cfg is generated, so change settings in ZOO_CFG_EXTRA: ${this.#kubectl} edit statefulset/${this.#set}`;
+  }
+
+  /** A claim is deleted only after its pod, so the first command must not wait. */
+  #deleteVolumes(sids: readonly bigint[]): string {
+    const pods = sids.map((sid) => this.#pod(sid));
+    const claims = pods.flatMap((pod) => [`data-${pod}`, `datalog-${pod}`]);
+    const remove = `${this.#kubectl} delete --ignore-not-found`;
+    return `${remove} --wait=false pvc ${claims.join(" ")} && ${remove} pod ${pods.join(" ")}`;
+  }
+
+  #pod(sid: bigint): string {
+    return `${this.#set}-${sid - 1n}`;
+  }
+}
+
+/** Returns the commands for the pod that this process runs in, and its server ID. Null outside a pod. */
+export function findOwnPod(env: Environment): { commands: PodCommands; sid: bigint } | null {
+  const { ZABRA_STATEFULSET: set = "", HOSTNAME: host = "" } = env;
+  const [, name, ordinal] = /^(.+)-(\d+)$/.exec(host) ?? [];
+  return name === set ? { commands: new PodCommands(set, env), sid: BigInt(ordinal) + 1n } : null;
+}
+
+/** Manifests of earlier releases do not set ZABRA_NAMESPACE. */
+function readNamespace(): string {
+  try {
+    return readFileSync(`${serviceAccountDir}/namespace`, "utf8").trim();
+  } catch {
+    return "";
+  }
+}

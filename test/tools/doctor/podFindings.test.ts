@@ -1,0 +1,63 @@
+import { expect } from "chai";
+import { ZabraError } from "../../../src/core/zabraError.ts";
+import { startupAdviceForPod } from "../../../src/shell/scaling/podAdvice.ts";
+import type { FindingKind } from "../../../src/tools/doctor/diagnosis.ts";
+import { adaptToPod } from "../../../src/tools/doctor/podFindings.ts";
+
+describe("advice in a pod", () => {
+  const env = { ZABRA_STATEFULSET: "zoo", ZABRA_NAMESPACE: "prod", HOSTNAME: "zoo-2" };
+  const place = {
+    dataDir: "/data",
+    dataLogDir: "/datalog",
+    saveCommand: "zabra backup backups --from http://127.0.0.1:8080 --auth ip:",
+    digestCommand: "curl http://127.0.0.1:8080/commands/hash",
+  };
+  const adapt = (kind: FindingKind, next: string, usedBy: string | null, more = {}): string | null => {
+    const finding = { kind, weight: "refused", cause: "", loss: "", next } as const;
+    return adaptToPod({ findings: [finding], usedBy }, place, { ...env, ...more })[0].next;
+  };
+
+  it("is unchanged outside a pod", () => {
+    expect(adapt("volume", "zabra purge /data -n 3", "", { HOSTNAME: "laptop" })).to.equal(
+      "zabra purge /data -n 3",
+    );
+    expect(startupAdviceForPod(new Error("failed"), {})).to.equal(null);
+  });
+
+  it("runs commands through kubectl, with the programs that the image has", () => {
+    expect(adapt("volume", "zabra purge /data -n 3", "")).to.equal(
+      "kubectl -n prod exec zoo-2 -- sh -c 'zabra purge /data -n 3'",
+    );
+    expect(adapt("volume", "see: sudo du -xh /data | tail", "")).to.equal(
+      "see: kubectl -n prod exec zoo-2 -- sh -c 'du -xh /data | tail'",
+    );
+    expect(adapt("digest", `here: ${place.digestCommand}`, "")).to.include("exec zoo-2 -- wget -qO- http:");
+  });
+
+  it("saves data outside the pod, without printing the password", () => {
+    const next = adapt("damaged-log", `save: ${place.saveCommand}`, "", { ZOO_SUPER_PASSWORD: "secret" });
+    expect(next).to.include("super:$ZOO_SUPER_PASSWORD").and.include(">saved.tar").and.not.include("secret");
+  });
+
+  it("repairs a server that does not start in a copy of its pod", () => {
+    expect(adapt("damaged-log", "zabra doctor /conf/zoo.cfg --repair", null))
+      .to.include("exec -it zoo-2-debug -- zabra doctor /data --logs /datalog --repair")
+      .and.include("pvc data-zoo-2 datalog-zoo-2");
+  });
+
+  it("does not advise editing the generated zoo.cfg", () => {
+    expect(adapt("member", "correct its lines server.N", "")).to.match(/kubectl -n prod delete pod zoo-2$/);
+    expect(adapt("configuration", "remove it", "")).to.include("ZOO_CFG_EXTRA");
+    expect(adapt("configuration", "remove it", "", { ZABRA_SCALE_COMMAND: "helm" })).to.include(
+      "value config",
+    );
+  });
+
+  it("offers to replace the volumes only after a startup error in the data", () => {
+    const advice = (code: "GAP" | "REFUSED" | "ELECTION_PORT"): string | null =>
+      startupAdviceForPod(new ZabraError("failed", "", { code }), env);
+    expect(advice("GAP")).to.include("pvc data-zoo-2 datalog-zoo-2").and.include("debug zoo-2");
+    expect(advice("REFUSED")).to.include("ZOO_CFG_EXTRA").and.not.include("pvc");
+    expect(advice("ELECTION_PORT")).to.include("debug zoo-2").and.not.include("pvc");
+  });
+});
