@@ -6,12 +6,11 @@ import type { ReconfigRequest } from "../../../protocol/records/client.ts";
 import { binsOfCopy } from "../java/javaMapOrder.ts";
 import { configPath } from "../paths/paths.ts";
 import type { PrepContext, PrepResult, Submission } from "./prepContext.ts";
+import { doHostsOverlap } from "../quorum/hostOverlap.ts";
 import { QuorumConfig, checkWeights } from "../quorum/quorumConfig.ts";
 import { ZabraError } from "../zabraError.ts";
 import { parseQuorumServer, sharedAddress, type QuorumServer } from "../quorum/quorumServer.ts";
 import { StatOffset } from "../znode/statLayout.ts";
-
-const wildcard = /^[0.:]+$/;
 
 /**
  * Prepares a reconfig, which changes members, roles or addresses. The transaction has the whole new
@@ -55,16 +54,18 @@ export function prepareReconfig(
   return { type: OpCode.reconfig, record: { path: configPath, data, version: -1 } };
 }
 
-/** Whether a client port of a server is also one of its other ports, on the same address. */
-function hasPortConflict({ addresses, clientAddress, secureClientAddress }: QuorumServer): boolean {
-  const taken = addresses.flatMap(({ host, quorumPort, electionPort }) => [
-    { host, port: quorumPort },
+/**
+ * Whether a client port of a server is also one of its other ports, on the same address. As at startup, port
+ * 0 and the quorum port of an observer do not count.
+ */
+function hasPortConflict(server: QuorumServer): boolean {
+  const taken = server.addresses.flatMap(({ host, quorumPort, electionPort }) => [
+    { host, port: server.isParticipant ? quorumPort : 0 },
     { host, port: electionPort },
   ]);
-  for (const client of [clientAddress, secureClientAddress]) {
-    if (!client) continue;
-    const hosts = taken.filter(({ port }) => port === client.port).map(({ host }) => host);
-    if (hosts.some((host) => host === client.host || wildcard.test(host) || wildcard.test(client.host)))
+  for (const client of [server.clientAddress, server.secureClientAddress]) {
+    if (!client || client.port === 0) continue;
+    if (taken.some(({ host, port }) => doHostsOverlap(host, client.host) && port === client.port))
       return true;
     taken.push(client);
   }

@@ -1,4 +1,4 @@
-import { SocketAddress, isIP } from "node:net";
+import { doHostsOverlap } from "../../core/quorum/hostOverlap.ts";
 import { Notice, ZabraError } from "../../core/zabraError.ts";
 import { portClaims, type PortClaim } from "../config/configuredPorts.ts";
 import type { ServerConfig } from "../config/serverConfig.ts";
@@ -54,19 +54,10 @@ function remedy(earlier: PortClaim, later: PortClaim): string {
   );
 }
 
+/** An unknown name has no addresses: listening reports it. */
 async function shareAddress(one: PortClaim, other: PortClaim): Promise<boolean> {
-  const [mine, theirs] = await Promise.all([placesOf(one), placesOf(other)]);
-  if (mine.has(null) || theirs.has(null)) return mine.size > 0 && theirs.size > 0;
-  return [...mine].some((place) => theirs.has(place));
-}
-
-/** Returns the addresses of a claim in uniform spelling. An unknown name has none: listening reports it. */
-async function placesOf({ host }: PortClaim): Promise<ReadonlySet<string | null>> {
-  const found = await addressesToListenOn(host).catch(() => []);
-  return new Set(
-    found.map((address) => {
-      if (address === null || isIP(address) !== 6 || address.includes("%")) return address;
-      return new SocketAddress({ address, family: "ipv6" }).address;
-    }),
+  const [mine, theirs] = await Promise.all(
+    [one, other].map(({ host }) => addressesToListenOn(host).catch(() => [])),
   );
+  return mine.some((address) => theirs.some((each) => doHostsOverlap(address, each)));
 }

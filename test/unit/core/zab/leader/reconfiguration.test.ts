@@ -314,12 +314,23 @@ describe("a leader whose ensemble is reconfigured", () => {
       ["3;127.0.0.1:3", "BADARGUMENTS"],
       ["127.0.0.1:1", "BADARGUMENTS"],
       [";2", "BADARGUMENTS"],
+      ["localhost:1", "BADARGUMENTS"],
+      ["LOCALHOST:3;[0:0:0:0:0:0:0:1]:3", "BADARGUMENTS"],
+      ["[::ffff:127.0.0.1]:2", "BADARGUMENTS"],
+      ["[fd00::A]:3;[fd00:0::a]:3", "BADARGUMENTS"],
+      ["Host:3;host:3", "BADARGUMENTS"],
+      ["[::1]:1", "OK"],
+      ["0;0", "OK"],
       ["10.0.0.1:3;10.0.0.2:3", "OK"],
     ]) {
       const server = `server.3=127.0.0.1:1:2;${clients}`;
       expect(refusal({ joiningServers: server }), server).to.equal(expected);
       expect(refusal({ newMembers: [line(1), line(2), server].join() }), server).to.equal(expected);
     }
+  });
+
+  it("accepts the unused quorum port of an observer as its client port", () => {
+    expect(refusal({ joiningServers: "server.4=127.0.0.1:1:2:observer;localhost:1" })).to.equal("OK");
   });
 
   it("rejects a negative weight", () => {
