@@ -8,7 +8,6 @@ import type { QuorumServer } from "../../core/quorum/quorumServer.ts";
 import type { ZooKeeperServer } from "../../core/server/zooKeeperServer.ts";
 import { isDigestDue } from "../../core/stats/digestLog.ts";
 import type { GuestProof } from "../../core/stats/feedForm.ts";
-import { setsRoot } from "../../core/writes/mispredictions.ts";
 import { readTxn, txnPaths, type DecodedTxn } from "../../core/writes/txnOp.ts";
 import type { Proposed } from "../../core/zab/roleOwner.ts";
 import { steadyMs } from "../../node/realTime.ts";
@@ -24,8 +23,6 @@ import { askDigests, compareVoters } from "./voterDigests.ts";
 
 /** Transactions in a row without a digest, after which the leader is taken to send none. */
 const undigestedMax = 10;
-/** Apache's default of globalOutstandingLimit, with room to spare. */
-const inFlightMax = 2000;
 /** After this time without a digest that fits, the operator is told that nothing is being proven. */
 const unprovenMs = 60_000;
 const fullWalkAdvice =
@@ -62,7 +59,8 @@ export class Comparison {
   #walkGroups: GuestProof["voterGroups"] = [];
   #walkOutliers: readonly number[] = [];
   #undigestedCount = 0;
-  #sinceRootSet = Infinity;
+  /** The last mismatch that began a suspicion while the digest depended on the charset. */
+  #nonAsciiSuspectZxid = -1n;
   /** When the last digest fitted, or nothing was in doubt, and whether a long doubt was told. */
   #provenMs = steadyMs();
   #isDoubtTold = false;
@@ -82,7 +80,7 @@ export class Comparison {
     this.#client = client;
     this.#host = host;
     this.#hasDigests = !isBefore(found.version, [3, 6, 0]);
-    if (!server.data.loader.fitsDigest) this.digests.begin(true);
+    this.digests.begin(!server.data.loader.fitsDigest);
   }
 
   get proof(): GuestProof {
@@ -96,7 +94,7 @@ export class Comparison {
   /** Whether digests differ without a known excuse, but an unknown charset on the leader can explain it. */
   get isCharsetSuspected(): boolean {
     return (
-      this.#charsetSearch === "running" || (this.digests.suspectZxid !== null && this.#dependsOnCharset())
+      this.#charsetSearch === "running" || (this.digests.suspectZxid !== null && this.#canCharsetExplain())
     );
   }
 
@@ -135,14 +133,13 @@ export class Comparison {
     this.#reader.reset(data, 0, data.length);
     const txn = readTxn(this.#reader);
     if (core !== null) this.#count(core, txn, data.length);
-    const { digest } = txn;
-    this.#sinceRootSet = setsRoot(txn.op) ? 0 : this.#sinceRootSet + 1;
-    if (digest === null || !isExact) return;
+    if (this.#charsetSearch === null) {
+      const gap = txn.digest !== null && isExact ? tree.digestGap(txn.digest) : null;
+      this.digests.applied(zxid, txn.op, gap, () => explainsGap(tree, txn, gap ?? 0n), steadyMs());
+    }
+    if (txn.digest === null || !isExact) return;
     if (isDigestDue(zxid) && this.#dependsOnCharset()) this.#nonAsciiZxid = zxid;
-    if (this.#charsetSearch !== null) return;
-    const gap = tree.digestGap(digest);
-    const isRootSet = this.#sinceRootSet < inFlightMax;
-    this.digests.applied(zxid, gap, () => explainsGap(tree, txn, gap, isRootSet), steadyMs());
+    if (this.digests.suspectZxid === zxid && this.#dependsOnCharset()) this.#nonAsciiSuspectZxid = zxid;
     this.#askForRest();
   }
 
@@ -248,7 +245,7 @@ export class Comparison {
    */
   reportDifference(zxid: bigint, known?: DifferenceDetails): void {
     if (this.differentAt !== null || this.#charsetSearch === "running") return;
-    const needsZnode = known === undefined && this.#dependsOnCharset();
+    const needsZnode = known === undefined && this.#canCharsetExplain();
     if (needsZnode) this.#charsetSearch = "running";
     else this.differentAt = zxid;
     const leader = Number(this.#server.member.peer.currentVote.leader);
@@ -267,7 +264,7 @@ export class Comparison {
 
   #abandonDigests(zxid: bigint): void {
     this.#charsetSearch = "done";
-    this.digests.clear();
+    this.digests.begin(false);
     this.#reads?.requireFullWalk();
     this.#server.context.log.warn(
       `the leader's digests differ from ${formatHex(zxid)} on, but no differing znode was found; ${charsetHint}. ` +
@@ -299,7 +296,7 @@ export class Comparison {
 
   #askForRest(): void {
     if (this.digests.awaitsRest && this.#noteRole() !== null && this.digests.asks(steadyMs()))
-      this.#sync((isAnswered) => (isAnswered ? this.digests.answered() : this.digests.lost()));
+      this.#sync((isAnswered) => this.digests.onSyncEnd(isAnswered));
   }
 
   /** Sends a sync to the leader, which costs it no transaction. */
@@ -346,6 +343,11 @@ export class Comparison {
   #dependsOnCharset(): boolean {
     const { tree } = this.#server.data;
     return tree.owesDigests || tree.hasNonAsciiPaths();
+  }
+
+  /** The non-ASCII path may have been deleted since the mismatch. */
+  #canCharsetExplain(): boolean {
+    return this.digests.suspectZxid === this.#nonAsciiSuspectZxid || this.#dependsOnCharset();
   }
 
   /** Equal trees have different digests in different charsets, so only a znode proves that voters differ. */

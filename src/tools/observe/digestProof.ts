@@ -1,116 +1,98 @@
-/** How long a mismatch without an excuse has to last. */
+import type { TxnOp } from "../../core/writes/txnOp.ts";
+import { DigestDoubt } from "../../core/zab/learner/digestDoubt.ts";
+
+/** Time from a suspect mismatch to its report. */
 const suspectMs = 2000;
-/** After such a pause, a leader has applied what it has committed. */
+/** After a pause of this length, a leader has applied what it has committed. */
 const pauseMs = 200;
-/** Rests without that pause that count as one with it, and the least time between two syncs. */
+/** The number of syncs without that pause that count as one after it, and the minimum time between syncs. */
 const briefRests = 8;
 const askMs = 25;
 
-/** A run of digests that do not fit. */
-interface Doubt {
-  mismatches: number;
-  /** The leader's last digest less that of the tree. Null if none has come yet. */
-  gap: bigint | null;
-  /** Rests of the leader that no transaction has used up; one after a pause counts as `briefRests`. */
-  rests: number;
-  /** The first mismatch that nothing excuses. */
-  suspect: { readonly zxid: bigint; readonly sinceMs: number } | null;
-}
-
 /**
- * Decides whether digests that do not fit mean another tree. It has no clock and does no input or output.
- *
- * Apache's leader predicts each digest from the one before, for as long as any write is in flight. So one
- * false prediction spoils all digests until the leader rests. A mismatch is excused if a known fault explains
- * it, or if the run may have begun earlier. The excuse ends when the leader has rested. A sync shows that: if
- * no transaction comes before its answer, none was in flight. The trees differ if a mismatch has no excuse,
- * is not the only one, and no digest fits for two seconds.
+ * Applies a member's rules (`DigestDoubt`) on the observer, which sees no proposals and so uses syncs to find
+ * out that the leader is idle. Every mismatch that a member rejects is a difference. So is a mismatch that a
+ * member tolerates, if no known fault yields that digest, another follows, and none matches for two seconds.
  */
 export class DigestProof {
   /** Transactions after which the tree had the leader's digest. */
   compared = 0;
-  #doubt: Doubt | null = null;
-  #appliedCount = 0;
+  /** Whether the last digest did not match, or a member would have rejected an earlier one. */
+  hasMismatch = false;
+  readonly #doubt = new DigestDoubt();
+  #suspect: { readonly zxid: bigint; readonly sinceMs: number; isConfirmed: boolean } | null = null;
+  #isRejected = false;
+  #lastGap = 0n;
+  #rests = 0;
   #appliedMs = -Infinity;
   #askedMs = -Infinity;
-  /** The sync that is under way. */
-  #asked: { readonly appliedCount: number; readonly weight: number } | null = null;
+  /** How many rests the pending sync counts for: 0 if a transaction overtook it, null if none is pending. */
+  #syncWeight: number | null = null;
 
-  /** Whether a digest has not fitted, and none has since. */
-  get hasMismatch(): boolean {
-    return (this.#doubt?.mismatches ?? 0) > 0;
-  }
-
-  /** Whether a mismatch has an excuse only because the leader was not seen to rest. */
+  /** Whether a mismatch would be tolerated only because the leader was not seen idle. */
   get awaitsRest(): boolean {
-    return this.#doubt !== null && this.#doubt.suspect === null && this.#doubt.rests < briefRests;
+    return this.#doubt.isOpen || this.#doubt.isRootSet;
   }
 
-  /** The first transaction of a mismatch without an excuse. Null if there is none. */
+  /** The first transaction with an unexplained mismatch, or null. */
   get suspectZxid(): bigint | null {
-    return this.#doubt?.suspect?.zxid ?? null;
+    return this.#suspect?.zxid ?? null;
   }
 
-  /** The tree comes from a snapshot or from disk, maybe from the middle of a run of false digests. */
+  /** Starts over with a tree from a snapshot or from disk, possibly within a run of mispredictions. */
   begin(hasMismatch: boolean): void {
-    this.#doubt = { mismatches: Number(hasMismatch), gap: null, rests: 0, suspect: null };
-  }
-
-  /** Forgets all mismatches. */
-  clear(): void {
-    this.#doubt = null;
+    this.hasMismatch = hasMismatch;
+    this.#doubt.isOpen = true;
+    this.#suspect = null;
+    this.#isRejected = false;
+    this.#lastGap = 0n;
+    this.#rests = 0;
   }
 
   /**
-   * Judges the digest of an applied transaction.
-   *
-   * @param gap The leader's digest less that of the tree; 0 if they fit.
-   * @param isExplained Whether this transaction alone explains the gap, by a known fault of the leader.
+   * @param gap The leader's digest minus the tree's. Null if there was nothing to compare.
+   * @param isExplained Whether a known fault yields this gap for a create or a multi.
    */
-  applied(zxid: bigint, gap: bigint, isExplained: () => boolean, nowMs: number): void {
-    this.#appliedCount++;
+  applied(zxid: bigint, op: TxnOp, gap: bigint | null, isExplained: () => boolean, nowMs: number): void {
+    const verdict = this.#doubt.applied(gap === null ? null : gap === 0n, op);
+    if (gap === null) return;
     this.#appliedMs = nowMs;
+    this.#syncWeight &&= 0;
+    if (verdict !== "inherited") this.#rests = 0;
+    this.#isRejected ||= verdict === "differs";
     if (gap === 0n) {
       this.compared++;
-      this.#doubt = null;
-      return;
+      if (!this.#isRejected) this.#suspect = null;
+    } else if (this.#suspect !== null) this.#suspect.isConfirmed = true;
+    else if (verdict !== "inherited") {
+      // A new misprediction does not repeat the previous gap.
+      if (this.#isRejected || gap === this.#lastGap || (verdict === "possible" && !isExplained()))
+        this.#suspect = { zxid, sinceMs: nowMs, isConfirmed: this.#isRejected || this.hasMismatch };
     }
-    // A digest that fits ends all false predictions, as a rest does.
-    const doubt = (this.#doubt ??= { mismatches: 0, gap: 0n, rests: briefRests, suspect: null });
-    doubt.mismatches++;
-    if (doubt.suspect === null && doubt.rests >= briefRests) {
-      doubt.rests = 0;
-      // A new false prediction does not give the old gap again.
-      if (gap === doubt.gap || !isExplained()) doubt.suspect = { zxid, sinceMs: nowMs };
-    }
-    doubt.gap = gap;
+    this.hasMismatch = gap !== 0n || this.#isRejected;
+    this.#lastGap = gap;
   }
 
-  /** Returns whether a sync is to be sent now. `answered` or `lost` has to follow. */
+  /** Returns whether to send a sync now. `onSyncEnd` must follow. */
   asks(nowMs: number): boolean {
-    if (!this.awaitsRest || this.#asked !== null || nowMs - this.#askedMs < askMs) return false;
+    if (!this.awaitsRest || this.#syncWeight !== null || nowMs - this.#askedMs < askMs) return false;
     const hasPaused = nowMs - this.#appliedMs >= pauseMs;
-    // Without a pause, one sync for each transaction is enough.
-    if (!hasPaused && this.#askedMs >= this.#appliedMs) return false;
+    // Without a pause, one sync for each mismatch is enough.
+    if (!hasPaused && (!this.#doubt.isOpen || this.#askedMs >= this.#appliedMs)) return false;
     this.#askedMs = nowMs;
-    this.#asked = { appliedCount: this.#appliedCount, weight: hasPaused ? briefRests : 1 };
+    this.#syncWeight = hasPaused ? briefRests : 1;
     return true;
   }
 
-  answered(): void {
-    const asked = this.#asked;
-    this.#asked = null;
-    if (this.#doubt !== null && asked?.appliedCount === this.#appliedCount) this.#doubt.rests += asked.weight;
+  onSyncEnd(isAnswered: boolean): void {
+    if (isAnswered) this.#rests += this.#syncWeight ?? 0;
+    this.#syncWeight = null;
+    if (this.#rests >= briefRests) this.#doubt.onLeaderIdle();
   }
 
-  /** The leader is gone. */
-  lost(): void {
-    this.#asked = null;
-  }
-
-  /** Returns the transaction from which on the trees differ, or null. */
+  /** Returns the first transaction at which the trees differ, or null. */
   differsAt(nowMs: number): bigint | null {
-    const { suspect = null, mismatches = 0 } = this.#doubt ?? {};
-    return suspect !== null && mismatches > 1 && nowMs - suspect.sinceMs >= suspectMs ? suspect.zxid : null;
+    const suspect = this.#suspect;
+    return suspect?.isConfirmed === true && nowMs - suspect.sinceMs >= suspectMs ? suspect.zxid : null;
   }
 }

@@ -1,8 +1,8 @@
 import { OpCode } from "../../../protocol/opcodes.ts";
 import { noNode } from "../../core/tree/nodeRef.ts";
 import type { Tree } from "../../core/tree/tree.ts";
-import { isAtRoot } from "../../core/writes/mispredictions.ts";
 import type { DecodedTxn, TxnOp } from "../../core/writes/txnOp.ts";
+import { createTypes } from "../../core/zab/learner/digestDoubt.ts";
 import { containerOwner } from "../../core/znode/ephemeralOwner.ts";
 import { nodeDigest } from "../../core/znode/nodeDigest.ts";
 import { statBytes, StatOffset } from "../../core/znode/statLayout.ts";
@@ -11,28 +11,18 @@ import { statBytes, StatOffset } from "../../core/znode/statLayout.ts";
 const createsMax = 6;
 const intMin = -(2 ** 31);
 
-const createTypes: ReadonlySet<number> = new Set([
-  OpCode.create,
-  OpCode.create2,
-  OpCode.createContainer,
-  OpCode.createTTL,
-]);
-
 /**
- * Tells whether a known fault of Apache's leader explains why its digest is not that of the tree, which has
- * just applied the transaction (spec/client.md#known-defects). The leader predicts the digest:
+ * Returns whether a known fault of ZooKeeper's leader yields this gap for a create or a multi that the tree
+ * has just applied (spec/client.md#known-defects). The leader predicts the digest:
  * - For a refused multi, it may count operations that never happen.
  * - For a create, it takes the owner from the flags, while the tree takes it from the type of the request.
  * - It counts on where the cversion of a parent stands still at its highest value.
- * - It has two names for the root, so a change of the root and one of its list of children miss each other.
  *
  * @param gap The leader's digest less that of the tree, as unsigned 64 bits.
- * @param isRootSet Whether this transaction, or one that may have been in flight with it, `setsRoot`.
  */
-export function explainsGap(tree: Tree, { header, op }: DecodedTxn, gap: bigint, isRootSet = false): boolean {
+export function explainsGap(tree: Tree, { header, op }: DecodedTxn, gap: bigint): boolean {
   const ops: readonly TxnOp[] = op.type === OpCode.multi ? op.record : [op];
   if (ops.some(({ type }) => type === OpCode.error)) return true;
-  if (isRootSet && isAtRoot(op)) return true;
   if (
     ops.some(
       ({ record }) => record !== null && "parentCVersion" in record && record.parentCVersion === intMin,

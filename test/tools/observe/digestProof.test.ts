@@ -2,11 +2,18 @@ import { expect } from "chai";
 import { OpCode } from "../../../protocol/opcodes.ts";
 import { applyTxn } from "../../../src/core/writes/applyTxn.ts";
 import type { DecodedTxn, TxnOp } from "../../../src/core/writes/txnOp.ts";
+import { DigestComparison } from "../../../src/core/zab/learner/digestComparison.ts";
+import { DigestRecovery } from "../../../src/core/zab/learner/digestRecovery.ts";
 import { DigestProof } from "../../../src/tools/observe/digestProof.ts";
 import { explainsGap } from "../../../src/tools/observe/falseDigests.ts";
 import { askDigests, compareVoters } from "../../../src/tools/observe/voterDigests.ts";
 import { newTree } from "../../../src/tools/transfer/storedState.ts";
+import { SeededRandom } from "../../simulation/random.ts";
+import { CoreHarness } from "../../support/coreHarness.ts";
 
+const opOf = (type: number, path = "/a/b"): TxnOp =>
+  ({ type, record: type === OpCode.multi ? [] : { path } }) as TxnOp;
+const create = opOf(OpCode.create);
 const explained = (): boolean => true;
 const unexplained = (): boolean => false;
 
@@ -15,46 +22,52 @@ describe("the proof by digests", () => {
   beforeEach(() => (proof = new DigestProof()));
 
   it("counts the digests that fit, and asks the leader nothing", () => {
-    for (let i = 1; i <= 3; i++) proof.applied(BigInt(i), 0n, unexplained, i);
+    for (let i = 1; i <= 3; i++) proof.applied(BigInt(i), create, 0n, unexplained, i);
     expect([proof.compared, proof.differsAt(1e9), proof.asks(1e9)]).to.deep.equal([3, null, false]);
   });
 
   it("tells a mismatch without an excuse after two seconds, under any load, with its first zxid", () => {
-    for (let ms = 0; ms < 2000; ms++) proof.applied(BigInt(7 + ms), 5n, unexplained, ms);
+    for (let ms = 0; ms < 2000; ms++) proof.applied(BigInt(7 + ms), create, 5n, unexplained, ms);
     expect([proof.differsAt(1999), proof.differsAt(2000), proof.compared]).to.deep.equal([null, 7n, 0]);
   });
 
-  it("takes one odd digest for no difference, before and after the next one fits", () => {
-    proof.applied(1n, 5n, unexplained, 0);
+  it("tolerates a single mismatch of a create, before and after the next digest matches", () => {
+    proof.applied(1n, create, 5n, unexplained, 0);
     expect(proof.differsAt(60_000)).to.equal(null);
-    proof.applied(2n, 0n, unexplained, 60_000);
+    proof.applied(2n, create, 0n, unexplained, 60_000);
     expect(proof.differsAt(1e9)).to.equal(null);
   });
 
+  it("reports a mismatch that a member rejects, even if the next digest matches", () => {
+    proof.applied(1n, opOf(OpCode.setData), 5n, explained, 0);
+    proof.applied(2n, opOf(OpCode.setData), 0n, explained, 1);
+    expect(proof.differsAt(2000)).to.equal(1n);
+  });
+
   it("excuses a false prediction for as long as writes overtake its syncs", () => {
-    proof.applied(1n, 5n, explained, 0);
+    proof.applied(1n, create, 5n, explained, 0);
     for (let ms = 50; ms < 600_000; ms += 50) {
       const hasAsked = proof.asks(ms);
-      proof.applied(BigInt(ms), 5n, unexplained, ms + 1);
-      if (hasAsked) proof.answered();
+      proof.applied(BigInt(ms), create, 5n, unexplained, ms + 1);
+      if (hasAsked) proof.onSyncEnd(true);
     }
     expect(proof.differsAt(1e9)).to.equal(null);
   });
 
   it("does not take a pause for a rest, because the leader may be waiting for a disk", () => {
-    proof.applied(1n, 5n, explained, 0);
+    proof.applied(1n, create, 5n, explained, 0);
     expect(proof.asks(500)).to.equal(true);
-    proof.applied(2n, 5n, unexplained, 9000);
-    proof.answered();
-    proof.applied(3n, 5n, unexplained, 9001);
+    proof.applied(2n, create, 5n, unexplained, 9000);
+    proof.onSyncEnd(true);
+    proof.applied(3n, create, 5n, unexplained, 9001);
     expect(proof.differsAt(1e9)).to.equal(null);
   });
 
   it("ends the excuse when a sync after a pause shows that the leader rests", () => {
     proof.begin(true);
     expect(proof.asks(0)).to.equal(true);
-    proof.answered();
-    proof.applied(9n, 5n, unexplained, 10);
+    proof.onSyncEnd(true);
+    proof.applied(9n, create, 5n, unexplained, 10);
     expect(proof.differsAt(2010)).to.equal(9n);
   });
 
@@ -62,8 +75,8 @@ describe("the proof by digests", () => {
     proof.begin(false);
     let count = 0;
     for (let ms = 0; proof.suspectZxid === null; ms += 30) {
-      proof.applied(BigInt(++count), 5n, unexplained, ms);
-      if (proof.asks(ms + 1)) proof.answered();
+      proof.applied(BigInt(++count), create, 5n, unexplained, ms);
+      if (proof.asks(ms + 1)) proof.onSyncEnd(true);
     }
     expect(count).to.equal(9);
   });
@@ -71,10 +84,52 @@ describe("the proof by digests", () => {
   it("excuses a new false prediction after a rest, but not the old gap", () => {
     for (const [i, gap] of [5n, 6n, 7n, 7n].entries()) {
       expect(proof.suspectZxid).to.equal(null);
-      proof.applied(BigInt(i + 1), gap, explained, i * 1000);
-      if (proof.asks(i * 1000 + 500)) proof.answered();
+      proof.applied(BigInt(i + 1), create, gap, explained, i * 1000);
+      if (proof.asks(i * 1000 + 500)) proof.onSyncEnd(true);
     }
     expect(proof.suspectZxid).to.equal(4n);
+  });
+});
+
+describe("an observer and a member of one leader", () => {
+  const types = [OpCode.setData, OpCode.setACL, OpCode.delete, OpCode.create, OpCode.multi, OpCode.error];
+
+  /** Feeds both the same random transactions and pauses, and returns who has rejected a digest. */
+  function follow(seed: number, { server }: CoreHarness): string {
+    const random = new SeededRandom(seed);
+    const pick = <T>(values: readonly T[]): T => values[random.below(values.length)];
+    let nowMs = 0;
+    const member = new DigestComparison({ report: () => undefined }, new DigestRecovery(), () => nowMs);
+    const observer = new DigestProof();
+    member.trustTree();
+    observer.begin(false);
+    let isMemberRejecting = false;
+    let isObserverRejecting = false;
+    for (let zxid = 1n; zxid <= 12n; zxid++) {
+      const op = opOf(pick(types), pick(["/", "/a", "/a/b"]));
+      const gap = random.chance(0.1) ? null : pick([0n, 0n, 0n, 5n, 6n]);
+      const digest = gap === null ? null : server.tree.digest() + gap;
+      const header = { clientId: 1n, cxid: 1, zxid, time: 1n, type: op.type };
+      member.proposed();
+      if (!member.applied(server, 3n, { header, op, digest })) isMemberRejecting = true;
+      observer.applied(zxid, op, gap, () => random.chance(0.8), nowMs);
+      nowMs += pick([1, 30, 300]);
+      if (observer.asks(nowMs)) observer.onSyncEnd(true);
+      if (observer.differsAt(nowMs) !== null) isObserverRejecting = true;
+    }
+    isObserverRejecting ||= observer.differsAt(Infinity) !== null;
+    return `${isMemberRejecting ? "member" : ""}+${isObserverRejecting ? "observer" : ""}`;
+  }
+
+  it("never disagree so that the observer accepts what the member rejects", () => {
+    const harness = new CoreHarness();
+    const outcomes = new Set<string>();
+    for (let seed = 1; seed <= 5000; seed++) {
+      const outcome = follow(seed, harness);
+      expect(outcome, `seed ${seed}`).not.to.equal("member+");
+      outcomes.add(outcome);
+    }
+    expect([...outcomes]).to.have.members(["+", "+observer", "member+observer"]);
   });
 });
 
@@ -117,17 +172,12 @@ describe("the false digests of Apache's leader", () => {
     expect(isExcused({ type: OpCode.error, record: { err: -114 } }, plain("/a"))).to.equal(true);
   });
 
-  it("are those of a list of the root while the root itself is set, and of a cversion that wraps", () => {
-    const txn = (op: TxnOp): DecodedTxn => ({ header: { ...header, type: op.type }, op, digest: 1n });
-    const explains = (op: TxnOp, isRootSet: boolean): boolean =>
-      explainsGap(newTree(), txn(op), 5n, isRootSet);
-    expect([
-      explains(plain("/a"), true),
-      explains(plain("/a"), false),
-      explains(plain("/a/b"), true),
-    ]).to.deep.equal([true, false, false]);
-    const wrapped = { ...record("/a/b"), parentCVersion: -(2 ** 31) };
-    expect(explains({ type: OpCode.createContainer, record: wrapped }, false)).to.equal(true);
+  it("are those of a cversion that wraps", () => {
+    const explains = (parentCVersion: number): boolean => {
+      const op: TxnOp = { type: OpCode.createContainer, record: { ...record("/a/b"), parentCVersion } };
+      return explainsGap(newTree(), { header: { ...header, type: op.type }, op, digest: 1n }, 5n);
+    };
+    expect([explains(-(2 ** 31)), explains(1)]).to.deep.equal([true, false]);
   });
 
   it("are not those of another byte", () => {

@@ -8,6 +8,8 @@ import type { RoleOwner } from "../roleOwner.ts";
 
 /** Maximum number of digest mismatches that are logged. */
 const mismatchesTold = 10;
+/** If nothing was in flight for this time, the leader has applied everything that it has prepared. */
+const idleMs = 100;
 
 /** Compares the digests of the leader's transactions with this tree, and reports each mismatch. */
 export class DigestComparison {
@@ -15,6 +17,9 @@ export class DigestComparison {
   readonly #nowMs: () => number;
   readonly #doubt = new DigestDoubt();
   readonly #recovery: DigestRecovery;
+  #inFlightCount = 0;
+  /** When the last transaction in flight was applied. Infinite while the leader's load is unknown. */
+  #idleSinceMs = Number.POSITIVE_INFINITY;
 
   constructor(owner: Pick<RoleOwner, "report">, recovery: DigestRecovery, nowMs: () => number) {
     this.#recovery = recovery;
@@ -24,11 +29,12 @@ export class DigestComparison {
 
   /** The tree is a snapshot of the leader, so the next mismatch is not the fault of this server. */
   trustTree(): void {
-    this.#doubt.trustTree();
+    this.#doubt.isOpen = true;
   }
 
   proposed(): void {
-    this.#doubt.proposed(this.#nowMs());
+    if (this.#inFlightCount++ === 0 && this.#nowMs() - this.#idleSinceMs >= idleMs)
+      this.#doubt.onLeaderIdle();
   }
 
   /** Checks the tree after a transaction. Returns false if the tree must be replaced by a snapshot. */
@@ -37,7 +43,8 @@ export class DigestComparison {
     const { prep, isGuest } = server.options;
     const isCompared = digest !== null && prep.digestEnabled && isGuest !== true;
     const fits = isCompared ? tree.matchesDigest(digest) : null;
-    const verdict = this.#doubt.applied(fits, op, this.#nowMs());
+    const verdict = this.#doubt.applied(fits, op);
+    if (--this.#inFlightCount === 0) this.#idleSinceMs = this.#nowMs();
     if (fits === true) this.#recovery.onMatch(tree);
     if (verdict === "fits" || digest === null) return true;
     server.metrics.counters.digestMismatchesCount.add(1);

@@ -27,10 +27,15 @@ class Follower {
     this.server.tree.create(path, null, openAcl, 0n, -1, 1n, 1n);
   }
 
+  /** Leaves a transaction in flight. */
+  propose(): void {
+    this.#comparison.proposed();
+  }
+
   /** Applies writes whose digests are too large by `gap`. */
-  follow(count: number, gap: (i: number) => bigint): void {
+  follow(count: number, gap: (i: number) => bigint, pauseMs = 1000): void {
     for (let i = 0; i < count; i++) {
-      this.#nowMs += 1000;
+      this.#nowMs += pauseMs;
       this.#comparison.proposed();
       const op = { type: OpCode.setData, record: { path: "/a/b", data: null, version: 1 } };
       const header = { clientId: 1n, cxid: 1, zxid: 1n, time: 1n, type: op.type };
@@ -54,6 +59,21 @@ describe("DigestComparison", () => {
       () => digestInCharset(tree, (path) => Buffer.from(path.replace("ü", "?"))) - tree.digest(),
     );
     expect([follower.snapshots, metrics.counters.digestMismatchesCount.value]).to.deep.equal([0, 0]);
+  });
+
+  it("trusts a snapshot until nothing was in flight for 100 ms", () => {
+    follower.follow(50, () => 7n, 99);
+    expect(follower.snapshots).to.equal(0);
+    follower.follow(1, () => 7n, 100);
+    expect(follower.snapshots).to.equal(1);
+  });
+
+  it("does not count a pause while a transaction is in flight", () => {
+    follower.follow(1, () => 7n);
+    follower.follow(1, () => 7n, 1);
+    follower.propose();
+    follower.follow(50, () => 7n);
+    expect(follower.snapshots).to.equal(0);
   });
 
   it("warns once, and keeps counting, if a snapshot leaves the same mismatch", () => {
