@@ -76,6 +76,8 @@ export interface TreeConfig {
 export interface FourLetterWordsConfig {
   /** Comma-separated list or `*`. Null if the key is not set; only srvr is then allowed. */
   readonly whitelist: string | null;
+  /** See `FourLetterOptions`. Only `zabra observe` sets it. */
+  readonly allowsMntr?: () => boolean;
   readonly readOnlyModeEnabled: boolean;
 }
 

@@ -18,16 +18,20 @@ export interface FourLetterOptions {
   readonly whitelist: string | null;
   readonly readOnlyModeEnabled: boolean;
   readonly traceMask: TraceMask;
+  /** Whether `mntr` is currently enabled although the whitelist lacks it. */
+  readonly allowsMntr?: () => boolean;
 }
 
 /** Answers the four-letter words. The caller closes the connection after any answer, even an empty one. */
 export class FourLetterWords {
   readonly #enabled: ReadonlySet<string>;
   readonly #traceMask: TraceMask;
+  readonly #allowsMntr: (() => boolean) | undefined;
 
   constructor(options: FourLetterOptions) {
     this.#enabled = parseWhitelist(options.whitelist, options.readOnlyModeEnabled);
     this.#traceMask = options.traceMask;
+    this.#allowsMntr = options.allowsMntr;
   }
 
   /** Returns the number of bytes to read after a word before answering it: 8 for an enabled stmk, else 0. */
@@ -45,7 +49,8 @@ export class FourLetterWords {
     view: ServerView | { readonly mode: null },
     extra: Uint8Array = new Uint8Array(0),
   ): Lines | null {
-    if (!this.#enabled.has(word)) return [`${word} is not executed because it is not in the whitelist.\n`];
+    const isEnabled = this.#enabled.has(word) || (word === "mntr" && this.#allowsMntr?.() === true);
+    if (!isEnabled) return [`${word} is not executed because it is not in the whitelist.\n`];
     if (word === TELNET_CLOSE) return null;
     const text = this.#answer(word, view, extra);
     return typeof text === "string" ? [text] : text;

@@ -32,11 +32,12 @@ const listingCommands: ReadonlySet<string> = new Set(["monitor", "hot_paths"]);
  * original.
  */
 export class AccessPolicy {
+  /** Whether the ACL of `/` in the observer's tree lets everybody read. */
+  isRootAclOpen = (): boolean => true;
   readonly #options: ObserveOptions;
   readonly #client: ConnectOptions;
   #restriction: keyof typeof restrictionReasons | null = "unknown";
   #isRootListable = false;
-  #isRootAclOpen = (): boolean => true;
 
   constructor(options: ObserveOptions, client: ConnectOptions) {
     this.#options = options;
@@ -61,12 +62,12 @@ export class AccessPolicy {
 
   /** Whether the names of top-level znodes may appear in metrics. */
   get showsNames(): boolean {
-    return !this.isRestricted && this.#isRootListable && this.#isRootAclOpen();
+    return !this.isRestricted && this.#isRootListable && this.isRootAclOpen();
   }
 
   /** Makes a change of the root's ACL take effect at once, and not only after the next probe. */
   followRootAcl(readAcl: () => readonly AclEntry[]): void {
-    this.#isRootAclOpen = () =>
+    this.isRootAclOpen = () =>
       readAcl().some(({ scheme, perms }) => scheme === "world" && perms.includes("r"));
   }
 

@@ -55,7 +55,7 @@ export async function guestConfig(
     // The sessions of a server 255 look like TTL nodes, so its ensemble has none.
     extendedTypesEnabled: !servers.some(({ sid }) => BigInt.asUintN(8, sid) === 255n),
     "multiAddress.enabled": servers.some(({ addresses }) => addresses.length > 1),
-    "4lw.commands.whitelist": policy.showsNames ? `${publicWords},mntr` : publicWords,
+    "4lw.commands.whitelist": publicWords,
   };
   const fixed = {
     ...Object.fromEntries(members.fileText.split("\n").map((line) => line.split("="))),
@@ -77,6 +77,7 @@ export async function guestConfig(
     defines,
   });
   const loginFile = (config.auth.superDigest ?? null) === null ? join(dataDir, "login") : null;
+  const hasDefaultWhitelist = config.source.effective.get("4lw.commands.whitelist")?.origin === origin;
   const idle = written.filter(isOwn).map(({ key }) => key);
   const ignored = `${options.configFile}: ${idle.join(", ")}: no effect, because an observer has its own`;
   return {
@@ -91,7 +92,7 @@ export async function guestConfig(
       // A member's whitelist was chosen for clients that can reach that member.
       fourLetterWords: policy.isMoreExposed
         ? { ...config.fourLetterWords, whitelist: publicWords }
-        : config.fourLetterWords,
+        : { ...config.fourLetterWords, allowsMntr: () => hasDefaultWhitelist && policy.showsNames },
       metrics: { ports: [], exportJvmInfo: false },
     },
     notices: [

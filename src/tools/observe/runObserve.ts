@@ -220,9 +220,10 @@ class ObserveRun {
     });
   }
 
-  /** Reports whether clients need credentials, and probes the ensemble again after each election. */
+  /** Reports whether clients need credentials. Probes again after an election, and when `/` is opened. */
   #enforce(policy: AccessPolicy, loginFile: string | null, { server }: Observation): void {
     let { core } = server.context.machines;
+    let wasRootOpen = policy.isRootAclOpen();
     let reported: string | null = null;
     const report = (): void => {
       const restriction = policy.describeRestriction(loginFile);
@@ -232,7 +233,11 @@ class ObserveRun {
     report();
     this.#repeat(tickMs, async () => {
       const current = server.context.machines.core;
-      if (current === null || current === core) return;
+      if (current === null) return;
+      const isRootOpen = policy.isRootAclOpen();
+      const hasOpened = isRootOpen && !wasRootOpen;
+      wasRootOpen = isRootOpen;
+      if (current === core && !hasOpened) return;
       core = current;
       await policy.probe();
       report();

@@ -63,10 +63,24 @@ describe("access to the observer", function () {
     await zk.create("/customer", "data");
     await copy.sync();
     expect((await get(first, "metrics"))[1]).to.include("customer");
+    expect(await word(portOf(first["connectString"]), "mntr")).to.include("customer");
     await zk.setAcl("/", [{ scheme: "world", id: "anyone", perms: "cdwa" }]);
     await copy.sync();
     expect((await get(first, "metrics"))[1]).not.to.include("customer");
     expect((await get(first, "commands/monitor"))[0]).to.equal(401);
+    expect(await word(portOf(first["connectString"]), "mntr")).to.include("not in the whitelist");
+  });
+
+  it("enables mntr when the root is opened after the start", async () => {
+    setup = await ObservedEnsemble.start();
+    const zk = await setup.connect();
+    await zk.setAcl("/", [{ scheme: "world", id: "anyone", perms: "cdwa" }]);
+    const port = portOf((await setup.observe().line())["connectString"]);
+    let reply = await word(port, "mntr");
+    expect(reply).to.include("not in the whitelist");
+    await zk.setAcl("/", [{ scheme: "world", id: "anyone", perms: "rcdwa" }]);
+    while (reply.includes("not in the whitelist")) reply = await word(port, "mntr");
+    expect(reply).to.include("zk_version");
   });
 
   it("requires credentials if the ensemble does, and says which", async () => {
