@@ -115,5 +115,5 @@ export const badInputChecks: Check[] = [
   { name: "the leader's port closed", run: () => closed("quorumPort") },
   { name: "no leader", run: withoutLeader },
   { name: "version 3.4.12", run: () => tooOld("3.4.12") },
-  { name: "version 3.5.3", run: () => tooOld("3.5.3-beta") },
+  { name: "version 3.5.3-beta", run: () => tooOld("3.5.3-beta") },
 ].map((check) => ({ ...check, name: `bad input: ${check.name}` }));

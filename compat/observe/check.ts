@@ -9,6 +9,7 @@ import { spawnSync } from "node:child_process";
 import { parseArgs } from "node:util";
 import { check, end } from "../ensemble/checks.ts";
 import { enterNamespace } from "../ensemble/namespaces.ts";
+import { fetchVersions } from "./apacheVersions.ts";
 import { badInputChecks } from "./badInput.ts";
 import { contractChecks } from "./contract.ts";
 import { differenceChecks } from "./differences.ts";
@@ -59,6 +60,7 @@ function whyNot(): string | null {
 
 async function runOne({ name, needs, run }: Check): Promise<void> {
   if (needs !== undefined && !has(needs)) return say(`skip ${name}: no ${needs} on this machine`);
+  if (name in unavailable) return say(`skip ${name}: ${unavailable[name]}`);
   const beganMs = Date.now();
   let hasPassed = false;
   await check(name, async () => {
@@ -83,6 +85,7 @@ if (reason !== null) {
   say(`skipped: ${reason}\n0 passed, 0 failed`);
   process.exit(0);
 }
+const unavailable = fetchVersions(chosen.map(({ name }) => name));
 // The command takes the usual ports, and asks port 8080 of the members' hosts: here all of them are the checks' own.
 enterNamespace();
 leadNameTo("127.0.0.1");

@@ -1,0 +1,43 @@
+import { spawnSync } from "node:child_process";
+import { fileURLToPath } from "node:url";
+import { stripVTControlCharacters } from "node:util";
+
+const launcher = fileURLToPath(new URL("../launch/apache", import.meta.url));
+/** Passes the failures into the network namespace, which cannot reach a Maven repository. */
+const variable = "ZABRA_UNFETCHED_VERSIONS";
+const fetchSeconds = 180;
+
+function fetchVersion(version: string): string | null {
+  const env = { ...process.env, APACHE_VERSION: version };
+  const { status, stderr } = spawnSync("timeout", [String(fetchSeconds), launcher, "--fetch"], {
+    env,
+    encoding: "utf8",
+  });
+  if (status === 0) return null;
+  if (status === 124) return `cannot fetch ZooKeeper ${version}: Maven did not finish in ${fetchSeconds} s`;
+  const cause = /^\[ERROR\] (.+)/m.exec(stripVTControlCharacters(stderr))?.[1] ?? `exit code ${status}`;
+  return `cannot fetch ZooKeeper ${version}: ${cause}`;
+}
+
+/**
+ * Fetches the default version and the versions that the checks have in their names. Returns the reason for
+ * each check whose version is unavailable. Call it before `enterNamespace`.
+ */
+export function fetchVersions(checkNames: readonly string[]): Readonly<Record<string, string>> {
+  if (process.env[variable] === undefined) {
+    const { status } = spawnSync(launcher, ["--fetch"], { stdio: "inherit" });
+    if (status !== 0) throw new Error("cannot fetch the default version of ZooKeeper");
+    const reasons: Record<string, string> = {};
+    for (const version of new Set(checkNames.flatMap(versionsIn))) {
+      const reason = fetchVersion(version);
+      if (reason === null) continue;
+      for (const name of checkNames) if (versionsIn(name).includes(version)) reasons[name] = reason;
+    }
+    process.env[variable] = JSON.stringify(reasons);
+  }
+  return JSON.parse(process.env[variable]) as Record<string, string>;
+}
+
+function versionsIn(name: string): string[] {
+  return name.match(/\b3\.\d+\.\d+(-beta)?/g) ?? [];
+}
