@@ -31,6 +31,9 @@ const names = [
 ];
 writeFileSync(join(directory, "jvm.options"), `# a comment\n"${options.argumentFile}"\n`);
 
+const isAscii =
+  Number(/version "(\d+)/.exec(spawnSync("java", ["-version"], { encoding: "utf8" }).stderr)?.[1]) < 18;
+
 function compare(pid: number | undefined): { status: number | null; output: string } {
   const words = ["dist/bin/zabra.js", "--check-config", file, "--compare", String(pid)];
   const { status, stdout, stderr } = spawnSync(process.execPath, words, { encoding: "utf8", env: {} });
@@ -73,6 +76,8 @@ for (const hasAdmin of [true, false]) {
     env: {
       ...process.env,
       ...variables,
+      // The JVM falls back to US-ASCII, because this locale is not installed. Java 18 and later use UTF-8.
+      LC_ALL: "xx_XX.UTF-8",
       APACHE_JVM: `-Xmx300m -XX:TieredStopAtLevel=1 -XX:+UseSerialGC ${commandLine} @${directory}/jvm.options`,
     },
   });
@@ -85,9 +90,16 @@ for (const hasAdmin of [true, false]) {
     const before = compare(apache.pid);
     expect(before.status, before.output).to.equal(2);
     const reported = Array.from(before.output.matchAll(/^error: (.*?) differs/gm), ([, name]) => name);
-    expect(reported, before.output).to.have.members([...names, "the memory limit"]);
+    expect(reported, before.output).to.have.members([
+      ...names,
+      "the memory limit",
+      ...(isAscii ? ["file.encoding"] : []),
+    ]);
     expect(before.output).not.to.include(password);
-    writeFileSync(javaEnv, `SERVER_JVMFLAGS="-Xmx300m ${Object.values(options).join(" ")}"\n`);
+    writeFileSync(
+      javaEnv,
+      `SERVER_JVMFLAGS="-Xmx300m -Dfile.encoding=${isAscii ? "US-ASCII" : "UTF-8"} ${Object.values(options).join(" ")}"\n`,
+    );
     const after = compare(apache.pid);
     expect(after.status, after.output).to.equal(0);
     expect(after.output.includes("AdminServer): no difference"), after.output).to.equal(hasAdmin);

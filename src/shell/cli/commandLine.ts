@@ -14,6 +14,8 @@ export interface ServeOptions {
   readonly checkConfig?: boolean | undefined;
   /** PID of the Apache ZooKeeper server to compare the configuration with. */
   readonly compare?: string | undefined;
+  /** That server's charset if it cannot be determined, or `ignore`. */
+  readonly compareCharset?: string | undefined;
   readonly printConfig?: boolean | undefined;
 }
 

@@ -58,6 +58,10 @@ function createParser(defines: readonly string[], found: (command: Command) => v
         "with --check-config: fail if a running Apache ZooKeeper has other security settings or limits",
       ).implies({ checkConfig: true }),
     )
+    .option(
+      "--compare-charset <name>",
+      "with --compare: the JVM's charset if it cannot be determined, or ignore if all credentials are ASCII",
+    )
     .option("--print-config", "print each effective value with its origin and exit")
     .option("--log-level <level>", "trace, debug, info, warn, error, fatal or silent")
     .option("--log-format <form>", "json, text, or apache for lines as in zookeeper.log")

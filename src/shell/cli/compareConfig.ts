@@ -8,9 +8,9 @@ import { printedNotices } from "./printConfig.ts";
  * Implements `--compare`: prints how the settings of a running Apache ZooKeeper server differ from Zabra's.
  * Throws {@link ZabraError} for an important difference, and if the evidence is incomplete.
  */
-export async function compareConfig(pid: string, loaded: LoadedConfig): Promise<void> {
+export async function compareConfig(pid: string, loaded: LoadedConfig, charset?: string): Promise<void> {
   const apache = await inspectApache(pid);
-  const { compared, differences } = compareSettings(apache, loaded);
+  const { compared, differences } = compareSettings(apache, loaded, charset);
   const notices = [...apache.notices, ...differences];
   process.stdout.write(printedNotices(notices));
   const summary = `compared ${compared} settings with Apache ZooKeeper process ${pid} (${apache.sources.join(", ")})`;

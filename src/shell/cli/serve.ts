@@ -37,8 +37,10 @@ export async function serve(typed: ServeCommand, loadServer: () => Promise<Serve
   }
   let loaded: LoadedConfig;
   let log: ProgramLogOptions;
-  const { checkConfig, printConfig, compare } = command.options;
+  const { checkConfig, printConfig, compare, compareCharset } = command.options;
   try {
+    if (compareCharset !== undefined && compare === undefined)
+      throw new ZabraError("--compare-charset needs --compare", "add --compare <pid>");
     // The scripts use --print-config to find a server that is already running.
     const isReadOnly = printConfig === true && checkConfig !== true && compare === undefined;
     loaded = await loadCommandConfig({ ...command, isReadOnly });
@@ -59,7 +61,8 @@ export async function serve(typed: ServeCommand, loadServer: () => Promise<Serve
       loaded = { ...loaded, notices: [...loaded.notices, ...checkStartScripts(loaded, process.env)] };
     }
     if (checkConfig === true) await check(loaded);
-    if (compare !== undefined) await (await import("./compareConfig.ts")).compareConfig(compare, loaded);
+    if (compare !== undefined)
+      await (await import("./compareConfig.ts")).compareConfig(compare, loaded, compareCharset);
   } catch (error) {
     if (!(error instanceof ZabraError)) throw error;
     const { printedNotices } = await import("./printConfig.ts");

@@ -1,6 +1,6 @@
 import { resolve } from "node:path";
 import { Notice } from "../../core/zabraError.ts";
-import { findCharset } from "../../node/jvmCharsets.ts";
+import { findCharset, isApproximated } from "../../node/jvmCharsets.ts";
 import { findProviderScheme } from "./authConfig.ts";
 import { findKey, isForeignKey, propertyName, type KeySpec } from "./findKey.ts";
 import { javaSecurityAdvice } from "./javaSecurity.ts";
@@ -32,8 +32,16 @@ export interface Comparison {
   readonly differences: readonly Notice[];
 }
 
-/** Compares the settings of a running Apache ZooKeeper server with those that Zabra would start with. */
-export function compareSettings(apache: ApacheServer, zabra: LoadedConfig): Comparison {
+/**
+ * Compares the settings of a running Apache ZooKeeper server with those that Zabra would start with.
+ *
+ * @param statedCharset The value of `--compare-charset`.
+ */
+export function compareSettings(
+  apache: ApacheServer,
+  zabra: LoadedConfig,
+  statedCharset?: string,
+): Comparison {
   const names = new Set<string>();
   for (const { byName, properties } of [apache.settings, zabra]) {
     for (const name of byName.keys()) if (findKey(name) !== undefined) names.add(name);
@@ -46,7 +54,7 @@ export function compareSettings(apache: ApacheServer, zabra: LoadedConfig): Comp
     ...[...apache.settings.properties].map(([name, found]) => checkPlugin(name, found)),
     ...[...apache.jaasProperties].map(([name, value]) => compareJaasProperty(name, value, zabra)),
     ...apache.jvmOptions.map(checkAgent),
-    compareCharset(apache, zabra),
+    compareCharset(apache.charset, zabra, statedCharset),
     compareKrb5Config(zabra),
     compareHeap(apache.heapBytes, zabra.config.memoryLimit?.bytes ?? null),
   ];
@@ -161,27 +169,35 @@ function compareJaasProperty(
 
 /**
  * Compares the charset in which digest credentials are decoded. It matters only for non-ASCII credentials,
- * which the settings do not reveal, so a charset that the JVM took from its locale causes only a warning.
+ * which the settings do not reveal, so only the user can waive a difference.
  */
-function compareCharset({ settings, jvmOptions }: ApacheServer, zabra: LoadedConfig): Notice | null {
-  const [theirs, ours] = [settings, zabra].map(({ properties }) => properties.get("file.encoding")?.value);
-  const advice = 'see "JVM charsets" in docs/operating.md';
-  // The locale's name is no evidence: the locale may not be installed, and Java 18 and later ignore it.
+function compareCharset(found: string | null, { config }: LoadedConfig, stated?: string): Notice | null {
+  const isIgnored = stated === "ignore";
+  const report = (reason: string, fix: string): Notice =>
+    isIgnored
+      ? new Notice("warn", reason, "ignored because of --compare-charset ignore")
+      : new Notice(
+          "error",
+          reason,
+          `${fix}, or add --compare-charset ignore if all digest user names and passwords are ASCII; see "JVM charsets" in docs/operating.md`,
+        );
+  const theirs = found ?? (isIgnored ? undefined : stated);
   if (theirs === undefined)
-    return new Notice(
-      "warn",
-      "cannot determine Apache ZooKeeper's charset, which matters for non-ASCII passwords",
-      `look for file.encoding in the output of jcmd <pid> VM.system_properties, and ${advice}`,
+    return report(
+      "cannot determine Apache ZooKeeper's charset, in which it decodes digest credentials",
+      "add --compare-charset <name> with the file.encoding that jcmd <pid> VM.system_properties prints",
     );
-  const [apache, own] = [theirs, ours].map((name = "UTF-8") =>
-    /^utf-?8$/i.test(name) ? "UTF-8" : (findCharset(name)?.name ?? name),
-  );
+  const apache = /^utf-?8$/i.test(theirs) ? "UTF-8" : findCharset(theirs)?.name;
+  if (apache === undefined || isApproximated(theirs))
+    return report(
+      `Apache ZooKeeper's charset ${JSON.stringify(theirs)} is unknown to Zabra or only partly supported`,
+      "move the affected ACLs to UTF-8 and restart Apache ZooKeeper with -Dfile.encoding=UTF-8",
+    );
+  const own = findCharset(config.auth.fileEncoding ?? "UTF-8")?.name ?? "UTF-8";
   if (apache === own) return null;
-  const isChosen = ours !== undefined || jvmOptions.some((option) => option.startsWith("-Dfile.encoding="));
-  return new Notice(
-    isChosen ? "error" : "warn",
+  return report(
     `file.encoding differs: Apache ZooKeeper uses ${apache}, Zabra would use ${own}`,
-    `for non-ASCII passwords, set -Dfile.encoding=${apache} in SERVER_JVMFLAGS in java.env; ${advice}`,
+    `set -Dfile.encoding=${apache} in SERVER_JVMFLAGS in java.env`,
   );
 }
 

@@ -6,6 +6,7 @@ import { expandArgumentFiles, parseArgumentFile } from "./argumentFiles.ts";
 import { ConfigNotices } from "./configNotices.ts";
 import { findKey, knownKey, propertyName } from "./findKey.ts";
 import { javaProperties } from "./javaProperties.ts";
+import { probeJvmCharset } from "./jvmCharsetProbe.ts";
 import { collectSystemProperties, javaHeapLimit, type FlagWords } from "./jvmOptions.ts";
 import { parseJavaProperties } from "./propertiesSyntax.ts";
 import { argumentEntries } from "./startArguments.ts";
@@ -18,6 +19,8 @@ export interface ApacheServer {
   readonly workingDirectory: string;
   readonly jvmOptions: readonly string[];
   readonly heapBytes: number | null;
+  /** The JVM's default charset, or null if it cannot be determined. */
+  readonly charset: string | null;
   /** Properties that the JAAS file or its path refers to. Some are secret. */
   readonly jaasProperties: ReadonlyMap<string, string | undefined>;
   /** What the settings were read from. */
@@ -84,8 +87,13 @@ export async function inspectApache(pid: string): Promise<ApacheServer> {
     sources.push("AdminServer");
   if (is310) applyDefaultsOf310(settings);
   const jaasProperties = readJaasProperties(jvm, settings);
+  const encoding = settings.properties.get("file.encoding")?.value;
+  // With COMPAT, Java 18 and later take the charset from the locale.
+  const compat = encoding === "COMPAT" ? ["-Dfile.encoding=COMPAT"] : [];
+  const isNamed = encoding !== undefined && compat.length === 0;
   return {
     settings,
+    charset: isNamed ? encoding : probeJvmCharset(pid, jvm.readList("environ"), compat),
     workingDirectory: jvm.workingDirectory,
     jvmOptions: places.flatMap(({ words }) => words),
     heapBytes: javaHeapLimit(places, unused)?.bytes ?? null,
@@ -184,8 +192,8 @@ class JvmProcess {
       );
     if (process.platform !== "linux")
       throw new ZabraError(
-        "--compare needs Linux",
-        "compare --print-config with jcmd <pid> VM.system_properties",
+        "--compare needs Linux, because it reads the JVM's options from /proc; nothing was compared",
+        `compare the output of zabra --print-config with that of jcmd ${pid} VM.system_properties and with zoo.cfg`,
       );
     this.#pid = pid;
     this.workingDirectory = this.#access("cwd", (path) => readlinkSync(path));

@@ -87,10 +87,27 @@ const MAIN = "org.apache.zookeeper.server.quorum.QuorumPeerMain";
     expect(await compare(pid, flags)).to.equal("");
   });
 
-  it("warns if neither an option nor the AdminServer reveals the charset", async () => {
+  it("fails if the charset cannot be determined, until the user states or ignores it", async () => {
     const pid = await start([], { LANG: "de_CH.UTF-8" }, []);
     for (const flags of ["", "-Dfile.encoding=US-ASCII"])
-      expect(await compare(pid, flags)).to.match(/^warn: cannot determine Apache ZooKeeper's charset/);
+      expect(await compare(pid, flags)).to.match(/^error: cannot determine .* --compare-charset <name>/);
+    const codes = [];
+    for (const name of ["US-ASCII", "nonsense", "UTF-8", "ignore"])
+      codes.push((await zabra("--compare", pid, "--compare-charset", name)).code);
+    expect(codes).to.deep.equal([2, 2, 0, 0]);
+  });
+
+  it("does not let a stated charset override the real one", async () => {
+    const pid = await start(["-Dfile.encoding=US-ASCII"]);
+    expect((await zabra("--compare", pid, "--compare-charset", "UTF-8")).code).to.equal(2);
+  });
+
+  it("fails with an alternative on other systems than Linux", async () => {
+    const { platform } = process;
+    Object.defineProperty(process, "platform", { value: "darwin" });
+    const outcome = inspectApache("1").then(() => "passed", String);
+    Object.defineProperty(process, "platform", { value: platform });
+    expect(await outcome).to.match(/needs Linux.*jcmd 1 VM.system_properties/);
   });
 
   const limit = "-Dzookeeper.maxCnxns=16";
@@ -121,6 +138,8 @@ const MAIN = "org.apache.zookeeper.server.quorum.QuorumPeerMain";
     ["-Djdk.tls.server.protocols=TLSv1.3", "", /^error: .* write ssl\.enabledProtocols/],
     ["-Dfile.encoding=ISO-8859-1", "", /^error: file.encoding differs: .* ISO-8859-1, Zabra would use UTF-8/],
     ["-Dfile.encoding=ANSI_X3.4-1968", "-Dfile.encoding=US-ASCII", /^$/],
+    ["-Dfile.encoding=IBM037", "-Dfile.encoding=IBM037", /^error: .* unknown to Zabra/],
+    ["-Dfile.encoding=COMPAT", "", /^error: cannot determine/],
     ["-Dfile.encoding=UTF8", "", /^$/],
     ["", "-Dfile.encoding=US-ASCII", /^error: file.encoding differs/],
     ["-Xmx2g", "-Xmx1g", /^error: the memory limit differs/],
