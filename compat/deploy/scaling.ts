@@ -2,7 +2,7 @@
  * Scales the StatefulSet of docs/deploy/kubernetes.yaml without Kubernetes, while clients write, and kills pods in the
  * middle of a change. After each check, every pod has every acknowledged write.
  *
- *   npx tsx compat/deploy/scaling.ts [--all] [--only text]
+ *   npx tsx compat/deploy/scaling.ts [--all] [--only pattern]
  *
  * `--all` adds each kill at each step of 3 → 5 → 3 and 3 → 1 → 3, other scale-downs, each failure of the API server,
  * and what cannot be done. The ensemble then begins as one without reconfigurations.
@@ -98,7 +98,7 @@ async function scaleWithKill(replicas: number, kill: Kill): Promise<string> {
 }
 
 async function checkUnderLoad(name: string, run: () => Promise<string | void>): Promise<void> {
-  if (!name.includes(values.only)) return;
+  if (!new RegExp(values.only).test(name)) return;
   await check(name, async () => {
     const [startMs, { size }, { unanswered }] = [performance.now(), load.acknowledged, load];
     load.longestGapMs = 0;
