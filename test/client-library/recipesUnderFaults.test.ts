@@ -13,8 +13,7 @@ const stories = { ...holderStories, ...barrierStories, ...dataStories };
 
 describe("under lost replies, expiries, pauses, partitions, closes, long outages and data loss", () => {
   for (const [index, [name, story]] of Object.entries(stories).entries())
-    it(`the recipe is safe, recovers in bounded time and leaves no znode behind: ${name}`, async function () {
-      this.timeout(20_000 + 2000 * seeds);
+    it(`the recipe is safe, recovers in bounded time and leaves no znode behind: ${name}`, async () => {
       const met = { successes: 0, expiries: 0, lostAnswers: 0 };
       for (let seed = firstSeed; seed < firstSeed + seeds; seed++) {
         const outage = outages[(seed + index) % outages.length];
@@ -26,7 +25,8 @@ describe("under lost replies, expiries, pauses, partitions, closes, long outages
       if (seeds < 20) return;
       process.stdout.write(`${name}, ${seeds} seeds: ${JSON.stringify(met)}\n`);
       expect(Math.min(met.expiries, met.lostAnswers)).to.be.above(seeds / 4);
-    });
+      // The runner's watchdog reads the timeout before the test starts.
+    }).timeout(20_000 + 2000 * seeds);
 
   const repeatBlindly: Recipes["writeOnce"] = (zk: ZooKeeper, ops) =>
     zk.multi(ops).catch((error: unknown) => {
