@@ -156,7 +156,10 @@ export const requestTypes = {
   [OpCode.closeSession]: row("write", Empty, Empty, "CLOS", "close_session"),
 } as const;
 
-const nameByOpCode = new Map<number, string>(Object.entries(OpCode).map(([name, code]) => [code, name]));
+// The annotations keep the table out of the client's browser bundle, which does not use it.
+const nameByOpCode = /* @__PURE__ */ new Map<number, string>(
+  /* @__PURE__ */ Object.entries(OpCode).map(([name, code]) => [code, name]),
+);
 
 /** Returns the name of a request type for messages, or `unknown N`. */
 export function opCodeName(code: number): string {

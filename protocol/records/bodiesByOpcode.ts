@@ -34,11 +34,12 @@ function recordsOf<Column extends "request" | "reply">(column: Column): Records<
   return Object.fromEntries(records.filter(([, record]) => record !== null)) as Records<Column>;
 }
 
-const requestBodyByOpCode = new Map<number, Codec<unknown>>(byNumber(requestBodies));
-const replyBodyByOpCode = new Map<number, Codec<unknown>>(byNumber(replyBodies));
+// The annotations keep these tables out of the client's browser bundle, which does not use them.
+const requestBodyByOpCode = /* @__PURE__ */ indexByOpCode(requestBodies);
+const replyBodyByOpCode = /* @__PURE__ */ indexByOpCode(replyBodies);
 
-function byNumber(table: Readonly<Record<number, unknown>>): [number, Codec<unknown>][] {
-  return Object.entries(table).map(([opCode, body]) => [Number(opCode), body as Codec<unknown>]);
+function indexByOpCode(table: Readonly<Record<number, unknown>>): Map<number, Codec<unknown>> {
+  return new Map(Object.entries(table).map(([opCode, body]) => [Number(opCode), body as Codec<unknown>]));
 }
 
 /** Returns the codec of a request's body, or undefined if no client may send this opcode. */

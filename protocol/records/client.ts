@@ -93,7 +93,7 @@ export const ConnectResponse = record("ConnectResponse", {
 export type ConnectResponse = Infer<typeof ConnectResponse>;
 
 /** Head of each request: the client's number for it, and its opcode. */
-export const RequestHeader = record("RequestHeader", { xid: int, type: int });
+export const RequestHeader = /* @__PURE__ */ record("RequestHeader", { xid: int, type: int });
 export type RequestHeader = Infer<typeof RequestHeader>;
 
 /** Head of each reply and event: the xid of the request or a value of `Xid`, a zxid, and an `ErrorCode`. */

@@ -17,7 +17,7 @@ const srvPattern = /^dns-srv:\/\/([^/]*)(.*)$/s;
 /** Like {@link parseConnectString}, and also reads `dns-srv://name/chroot` of ZooKeeper 3.10. */
 export function parseConnectStringOrSrv(text: string): ConnectString {
   const [, srvName, path] = srvPattern.exec(text) ?? [];
-  if (srvName === undefined) return parseConnectString(text);
+  if (srvName === undefined) return parseServerList(text);
   const example = 'write one name without a port, as in "dns-srv://_zookeeper._tcp.example.com/app"';
   if (!/^[\w.-]+$/.test(srvName))
     throw new TypeError(`${JSON.stringify(srvName)} in the connect string is not a DNS name; ${example}`);
@@ -31,6 +31,10 @@ export function parseConnectStringOrSrv(text: string): ConnectString {
 export function parseConnectString(text: string): ConnectString {
   if (srvPattern.test(text))
     throw new TypeError("dns-srv:// is not supported here; list the servers as host:port,host:port");
+  return parseServerList(text);
+}
+
+function parseServerList(text: string): ConnectString {
   if (typeof text === "string" && /(?:ws|http)s?:\/\//i.test(text)) return parseUrls(text);
   const example = 'write host:port, as in "10.0.0.1:2181,10.0.0.2:2181/app"';
   if (typeof text !== "string") throw new TypeError(`the connect string is ${typeof text}; ${example}`);

@@ -58,8 +58,8 @@ export async function logIn(world: ClientWorld, ask: Ask, form: LoginForm, place
   if (kerberos !== false) {
     const send = async (token: Uint8Array): Promise<Uint8Array | null> =>
       (await ask(OpCode.sasl, { token })).body.token;
-    if (world.logInByKerberos === undefined) throw new AuthFailedError("", "Kerberos needs Node");
-    await world.logInByKerberos(kerberos === true ? {} : kerberos, { ...place, send });
+    // `connectWith` has rejected the option if the platform lacks Kerberos.
+    await world.logInByKerberos?.(kerberos === true ? {} : kerberos, { ...place, send });
   }
   for (const { scheme, auth: secret } of auth) {
     const record = { type: 0, scheme, auth: bytesOf(secret) };

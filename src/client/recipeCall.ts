@@ -27,12 +27,12 @@ export function checkRecipe<Options>(
   fullPath(path, "");
 }
 
-const requiredPerms = Perms.CREATE | Perms.DELETE | Perms.READ | Perms.WRITE;
-
 /** Rejects an ACL with which a recipe could create a lock node but never read or delete it. */
 export const recipeAcl: OptionKind = {
-  takes: (value) =>
-    (aclOf(value as AclForm).reduce((all, { perms }) => all | perms, 0) & requiredPerms) === requiredPerms,
+  takes(value) {
+    const required = Perms.CREATE | Perms.DELETE | Perms.READ | Perms.WRITE;
+    return (aclOf(value as AclForm).reduce((all, { perms }) => all | perms, 0) & required) === required;
+  },
   write: '"creator", "open" or entries that grant at least "cdrw"',
 };
 

@@ -43,6 +43,7 @@ import {
   type WatchOptions,
 } from "./requestOptions.ts";
 import { listen, type SessionEvent } from "./sessionEvents.ts";
+import { unless } from "./unless.ts";
 import type { Watch } from "./watchReader.ts";
 import { BadArgumentsError, NodeExistsError, NoNodeError, ZooKeeperError } from "./zooKeeperErrors.ts";
 
@@ -311,15 +312,13 @@ export class ZooKeeper {
     if (parent === "") return;
     const form = { acl: acl === "read" ? "open" : acl, signal };
     const create = (): Promise<string> => this.#create(shownPath(parent, this.#chroot), parent, "", form);
-    try {
-      await create().catch(async (error: unknown) => {
+    await create()
+      .catch(async (error: unknown) => {
         if (!(error instanceof NoNodeError)) throw error;
         await this.#createParents(parent, form);
-        await create();
-      });
-    } catch (error) {
-      if (!(error instanceof NodeExistsError)) throw error;
-    }
+        return create();
+      })
+      .catch(unless(NodeExistsError, null));
   }
 
   async #ask<Type extends AskedType>(
