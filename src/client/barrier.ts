@@ -49,12 +49,12 @@ export function barrier(zk: ZooKeeper, path: string, barrierOptions: AclOptions 
       checkOptions("wait", options, requestKinds);
       const czxid = await present(options.signal);
       if (czxid === undefined) return;
-      await until(
-        zk,
-        [path],
-        options.signal,
-        async () => (await withRetries(zk).exists(path, options))?.czxid !== czxid,
-      );
+      // A barrier with a lower czxid was not raised again, but restored from a backup.
+      const isLifted = async (): Promise<boolean> => {
+        const stat = await withRetries(zk).exists(path, options);
+        return stat === null || stat.czxid > czxid;
+      };
+      await until(zk, [path], options.signal, isLifted);
     },
   };
 }

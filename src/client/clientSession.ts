@@ -87,8 +87,12 @@ export class ClientSession {
   /** Until when the session lives for certain. */
   readonly proof: SessionProof;
   readonly world: ClientWorld;
-  /** Counts the calls that may have left an ephemeral znode or a watch in this session. */
+  /** Counts the application's calls that may have left an ephemeral znode or a watch in this session. */
   acquisitions = 0;
+  /** The number of the application's listeners that learn of a lost connection. */
+  stateListeners = 0;
+  /** Set by `keepSession`, to receive the reports that otherwise go to `console.warn`. */
+  onRetry: ((error: unknown) => void) | undefined;
   readonly #options: SessionOptions;
   readonly #servers: ServerList;
   #isRefreshing = false;

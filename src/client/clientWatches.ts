@@ -52,6 +52,8 @@ export class ClientWatches {
   readonly #throttledPaths = new Set<string>();
   /** The last zxid before the events that nobody has seen; null while there is a connection. */
   #gapZxid: bigint | null = null;
+  /** The zxid of the last event. Events do not count as seen, because a transaction can cause several. */
+  #eventZxid = 0n;
   #batchLength = batchLengthMax;
 
   constructor(ask: ClientSession["ask"], shown: (path: string) => string, world: Pick<ClientWorld, "after">) {
@@ -120,6 +122,7 @@ export class ClientWatches {
   onEvent({ type, path }: WatcherEvent, zxid: bigint): void {
     const name = typeNames[type];
     if (name === undefined || path === null) return;
+    this.#eventZxid = zxid;
     const event = { type: name, path: this.#shown(path), zxid };
     const tell = (watched: Watched | undefined, told = event): void =>
       watched?.readers.forEach((reader) => reader.push(told));
@@ -160,8 +163,10 @@ export class ClientWatches {
         this.#batchLength = Math.max(batchLengthMin, this.#batchLength / 2);
         throw error;
       });
-      if (isLongOutage || zxid > gapZxid)
-        for (const { readers } of batch) for (const reader of readers) reader.miss(zxid);
+      // A restore to exactly `gapZxid` undoes the events after it.
+      const hasGap = isLongOutage || zxid > gapZxid || this.#eventZxid > gapZxid;
+      for (const { readers } of batch)
+        for (const reader of readers) if (hasGap || reader.missesOnReconnect) reader.miss(zxid);
     }
     this.#gapZxid = null;
   }

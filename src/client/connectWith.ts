@@ -6,6 +6,7 @@ import type { ClientWorld, ServerAddress } from "./clientWorld.ts";
 import { shownPath } from "./chroot.ts";
 import { parseConnectStringOrSrv } from "./connectString.ts";
 import { onAbort } from "./onAbort.ts";
+import { reportOutages } from "./outageReports.ts";
 import { errorText } from "../core/thrown.ts";
 import { flag, signal, type OptionKinds } from "../core/optionKinds.ts";
 import { ZooKeeper } from "./zooKeeper.ts";
@@ -84,6 +85,7 @@ export async function connectWith(
   });
   void session.ended.then(({ reason, error }) => watches.end(reason === "closed" ? null : error));
   await opened(world, session, connectString, sessionTimeoutMs, form.signal);
+  reportOutages(session);
   return new ZooKeeper({ session, watches, chroot, identities });
 }
 

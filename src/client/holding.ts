@@ -1,10 +1,12 @@
+import { trackAcquisition } from "./acquisitions.ts";
 import { LockLostError, outageListeners } from "./lockLoss.ts";
 import { errorText } from "../core/thrown.ts";
 import { again } from "./lostAnswers.ts";
-import { RetryingWatch, retryThrottled } from "./retryingClient.ts";
+import { Retries } from "./retries.ts";
+import { addRecipeWatch, retryThrottled } from "./retryingClient.ts";
 import type { Watch } from "./watchReader.ts";
 import { sessionOf, type ZooKeeper } from "./zooKeeper.ts";
-import { ConnectionLossError, SessionExpiredError } from "./zooKeeperErrors.ts";
+import { SessionExpiredError } from "./zooKeeperErrors.ts";
 
 /** A lock that this session holds. A lease, a term as leader and a place in a group are held alike. */
 export interface HeldLock {
@@ -34,6 +36,8 @@ export interface HeldLock {
 export interface Place {
   /** Resolves with its path when it is this session's turn. It is called again if the znode is gone then. */
   reach(signal: AbortSignal | undefined): Promise<string>;
+  /** Resolves with true if a restore has brought back znodes that come before the one that is held. */
+  isOvertaken?(): Promise<boolean>;
   leave(): Promise<void>;
 }
 
@@ -44,24 +48,40 @@ export async function holdPlace(
   place: Place,
   signal: AbortSignal | undefined,
 ): Promise<HeldLock> {
+  const untrack = trackAcquisition(zk);
+  const leave = (): Promise<void> => place.leave().then(untrack);
+  const isOvertaken = async (): Promise<boolean> => (await place.isOvertaken?.()) === true;
   try {
     for (;;) {
       const path = await place.reach(signal);
-      const watch = new RetryingWatch(zk, path);
-      const token = await confirmOwnership(zk, path, signal).catch(async (error: unknown) => {
-        await watch.return();
-        throw error;
-      });
-      // Without the watch, which ZooKeeper 3.5 rejects, a deleted lock node would go unnoticed.
-      const watchError = watch.error;
-      if (watchError !== undefined && !(watchError instanceof ConnectionLossError)) throw watchError;
-      if (token !== null) return hold(zk, place, { what, path, token, watch });
-      await watch.return();
+      const confirmed = await watchOwnedZnode(zk, path, signal);
+      if (confirmed !== null) return hold(zk, { what, path, ...confirmed, isOvertaken, leave });
     }
   } catch (error) {
     // The caller need not wait for that. It may take a reconnect.
-    place.leave().catch(() => {});
+    leave().catch(() => {});
     throw error;
+  }
+}
+
+/** Resolves when the server watches the znode, or with null if the session does not own the znode. */
+async function watchOwnedZnode(
+  zk: ZooKeeper,
+  path: string,
+  signal: AbortSignal | undefined,
+): Promise<Pick<Holding, "token" | "watch"> | null> {
+  for (const retries = new Retries(zk); ;) {
+    const watch = addRecipeWatch(zk, path);
+    const token = await confirmOwnership(zk, path, signal).catch(async (error: unknown) => {
+      await watch.return();
+      throw error;
+    });
+    // The server has responded to addWatch before the read. Without the watch, a deletion would go unnoticed.
+    const { error } = watch;
+    if (token !== null && error === undefined) return { token, watch };
+    await watch.return();
+    if (token === null) return null;
+    await retries.wait(error, signal);
   }
 }
 
@@ -77,6 +97,10 @@ async function confirmOwnership(
     const send = () =>
       Promise.all([session.proof.isFresh ? null : zk.sync({ signal }), zk.exists(path, { signal })]);
     const [, stat] = await retryThrottled(zk, send, signal);
+    // Continue in a new event-loop iteration. There, no other promise callback can close the session between
+    // the check below and the caller's first statement.
+    await new Promise<void>((resolve) => session.world.after(0, resolve));
+    signal?.throwIfAborted();
     // The read may have waited out an outage.
     if (session.proof.isUsable && !session.hasEnded)
       return stat?.ephemeralOwner === session.id ? stat.czxid : null;
@@ -88,9 +112,11 @@ interface Holding {
   readonly path: string;
   readonly token: bigint;
   readonly watch: Watch;
+  readonly isOvertaken: () => Promise<boolean>;
+  readonly leave: () => Promise<void>;
 }
 
-function hold(zk: ZooKeeper, place: Place, { what, path, token, watch }: Holding): HeldLock {
+function hold(zk: ZooKeeper, { what, path, token, watch, isOvertaken, leave }: Holding): HeldLock {
   const session = sessionOf(zk);
   const controller = new AbortController();
   let released: Promise<void> | null = null;
@@ -103,7 +129,7 @@ function hold(zk: ZooKeeper, place: Place, { what, path, token, watch }: Holding
   };
   const release = (): Promise<void> => {
     stop();
-    return (released ??= leaveSoon(zk, place));
+    return (released ??= leaveSoon(zk, leave));
   };
   const lose = (why: string, isOutage = false): void => {
     if (!isHeld) return;
@@ -117,11 +143,13 @@ function hold(zk: ZooKeeper, place: Place, { what, path, token, watch }: Holding
   const verify = async (): Promise<void> => {
     const stat = await again(zk, () => zk.exists(path));
     if (stat?.czxid !== token || stat.ephemeralOwner !== session.id) lose("its znode was deleted", true);
+    else if (await again(zk, isOvertaken)) lose("the servers came back with older data", true);
   };
   const follow = async (): Promise<void> => {
     for await (const { type } of watch)
       if (type === "deleted") lose("its znode was deleted");
-      else if (type === "missed") await verify();
+      // A read that is throttled must not delay the next event.
+      else if (type === "missed") verify().catch(handleWatchError);
   };
   const handleWatchError = (error: unknown): void => {
     if (!(error instanceof SessionExpiredError))
@@ -150,12 +178,12 @@ function hold(zk: ZooKeeper, place: Place, { what, path, token, watch }: Holding
   };
 }
 
-async function leaveSoon(zk: ZooKeeper, place: Place): Promise<void> {
+async function leaveSoon(zk: ZooKeeper, leave: () => Promise<void>): Promise<void> {
   const session = sessionOf(zk);
   let cancel = (): void => {};
   const unproven = new Promise<void>((resolve) => (cancel = session.proof.whenTooOld(resolve)));
   try {
-    await Promise.race([place.leave(), unproven]);
+    await Promise.race([leave(), unproven]);
     // The znode exists until the server has processed the close.
     if (session.isClosing) await session.ended;
   } finally {

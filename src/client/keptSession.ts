@@ -1,13 +1,14 @@
+import { observeAcquisitions } from "./acquisitions.ts";
 import { Backoff } from "./backoff.ts";
-import { goodMs, type ClientSession } from "./clientSession.ts";
 import { abortable } from "./inTurn.ts";
 import { LastingFault } from "./lastingFault.ts";
 import { LockLostError, outageListeners } from "./lockLoss.ts";
 import { checkOptions, shown, type OptionKinds } from "../core/optionKinds.ts";
 import { asError } from "../core/thrown.ts";
+import { warnOfRetry } from "./outageReports.ts";
 import { callback } from "./recipeCall.ts";
 import { requestKinds, type RequestOptions } from "./requestOptions.ts";
-import { retryableErrors, retryListeners, warnOfRetry } from "./retries.ts";
+import { retryableErrors } from "./retries.ts";
 import { tell } from "./sessionEvents.ts";
 import { sessionOf, type ZooKeeper } from "./zooKeeper.ts";
 import { ConnectionLossError, NotReadOnlyError, SessionExpiredError } from "./zooKeeperErrors.ts";
@@ -148,9 +149,8 @@ async function runTask<T>(
   for (;;) {
     signal?.throwIfAborted();
     const ready = await nextReady(signal);
-    const session = sessionOf(ready.zk);
-    const { acquisitions } = session;
-    backoff.start(session.world);
+    const mayHoldSomething = observeAcquisitions(ready.zk);
+    backoff.start(sessionOf(ready.zk).world);
     try {
       return await task(ready.zk, ready.ended);
     } catch (error) {
@@ -158,8 +158,8 @@ async function runTask<T>(
       // The end of a session is reported once, not for each task.
       if (!isUsable(ready)) continue;
       // Tasks share the session, so only its end is certain to release everything that this attempt holds.
-      if (session.acquisitions === acquisitions) tell(onError, error);
-      else ready.replace(`a task failed: ${asError(error).message}`);
+      if (mayHoldSomething()) ready.replace(`a task failed: ${asError(error).message}`);
+      else tell(onError, error);
       await backoff.wait(signal, ready.ended);
     }
   }
@@ -203,8 +203,7 @@ async function use(
   const session = sessionOf(zk);
   const ended = new AbortController();
   void zk.closed.then(({ error }) => ended.abort(error));
-  const stopReports = reportOutages(session, onError);
-  retryListeners.set(zk, (error) => tell(onError, error));
+  session.onRetry = (error) => tell(onError, error);
   let replace: ReadySession["replace"] = () => {};
   const replaced = new Promise<never>((_, reject) => {
     replace = (why) => {
@@ -243,35 +242,7 @@ async function use(
     await session.expire(error instanceof SessionExpiredError ? error : new SessionExpiredError());
     throw error;
   } finally {
-    stopReports();
+    session.onRetry = () => {};
     await zk.close();
   }
-}
-
-/** Calls `onError` once per session timeout while there is no stable connection. Returns a stop function. */
-function reportOutages(session: ClientSession, onError: KeepOptions["onError"]): () => void {
-  let cancelReport: (() => void) | null = null;
-  let cancelRecovery = (): void => {};
-  const schedule = (outageMs: number): void => {
-    cancelReport = session.world.after(session.timeoutMs, () => {
-      const what = session.state === "connecting" ? "connection" : "stable connection";
-      tell(onError, new ConnectionLossError("", `no ${what} for ${outageMs} ms: ${session.lastReasons}`));
-      schedule(outageMs + session.timeoutMs);
-    });
-  };
-  const endOutage = (): void => {
-    cancelReport?.();
-    cancelReport = null;
-  };
-  const stopListening = session.onState((state) => {
-    cancelRecovery();
-    if (state !== "connecting")
-      cancelRecovery = session.world.after(Math.min(goodMs, session.timeoutMs / 3), endOutage);
-    else if (cancelReport === null) schedule(session.timeoutMs);
-  });
-  return () => {
-    endOutage();
-    cancelRecovery();
-    stopListening();
-  };
 }

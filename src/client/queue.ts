@@ -1,4 +1,5 @@
 import type { AclForm } from "./aclForm.ts";
+import { trackAcquisition } from "./acquisitions.ts";
 import { until } from "./changedPaths.ts";
 import { fullPath } from "./chroot.ts";
 import { bytesOf, type Data } from "./createForm.ts";
@@ -85,11 +86,11 @@ export function queue(zk: ZooKeeper, path: string, options: QueueOptions = {}): 
     async take(given = {}) {
       checkOptions("take", given, requestKinds);
       // The call may lock an item after its task has failed.
-      sessionOf(zk).acquisitions++;
+      const untrack = trackAcquisition(zk);
       return inTurn(taker, "take", given.signal, async () => {
         if (!hasFolders) await createFolders(given.signal);
         return taker.take(given.signal);
-      });
+      }).finally(untrack);
     },
   };
 }

@@ -101,6 +101,13 @@ export class QueuePlace {
     }
   }
 
+  /** Resolves with true if at least `count` znodes that this place waits for come before it. */
+  async isOvertaken(count = 1): Promise<boolean> {
+    const names = placesIn(await namesIn(this.#zk, this.#folder, undefined));
+    const before = names.slice(0, Math.max(0, names.indexOf(this.#name ?? "")));
+    return before.filter(this.#form.waitsFor ?? (() => true)).length >= count;
+  }
+
   /** Gives the place up. Resolves when it is certain that no znode of it is left. */
   async leave(): Promise<void> {
     const zk = this.#zk;

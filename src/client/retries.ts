@@ -1,18 +1,10 @@
-import { asError } from "../core/thrown.ts";
 import { Backoff } from "./backoff.ts";
+import { reportRetry } from "./outageReports.ts";
 import { sessionOf, type ZooKeeper } from "./zooKeeper.ts";
 import { ConnectionLossError, SessionMovedError, ThrottledOpError } from "./zooKeeperErrors.ts";
 
 /** The errors after which the same request may succeed. */
 export const retryableErrors = [ConnectionLossError, SessionMovedError, ThrottledOpError];
-
-/** The listener that `keepSession` registers to learn that a recipe's request keeps failing. */
-export const retryListeners = new WeakMap<ZooKeeper, (error: unknown) => void>();
-
-export function warnOfRetry(error: unknown): void {
-  // oxlint-disable-next-line no-console
-  console.warn(`zabra/client: ${asError(error).message}; retrying`);
-}
 
 /** Paces the retries of one request, and reports its error once per session timeout. */
 export class Retries {
@@ -32,9 +24,7 @@ export class Retries {
     this.#reportAtMs ??= world.nowMs() + timeoutMs;
     if (world.nowMs() >= this.#reportAtMs) {
       this.#reportAtMs = world.nowMs() + timeoutMs;
-      // The session's state shows a lost connection, but nothing shows the other errors.
-      const fallback = error instanceof ConnectionLossError ? undefined : warnOfRetry;
-      (retryListeners.get(this.#zk) ?? fallback)?.(error);
+      reportRetry(session, error);
     }
     // The session already backs off between connections.
     if (error instanceof ConnectionLossError || session.hasEnded) return;

@@ -1,6 +1,7 @@
+import { sendUncounted, trackAcquisition } from "./acquisitions.ts";
 import type { RequestOptions, WatchOptions } from "./requestOptions.ts";
 import { Retries } from "./retries.ts";
-import { getWatchError, type Watch, type WatchEvent } from "./watchReader.ts";
+import type { Watch, WatchEvent, WatchReader } from "./watchReader.ts";
 import type { ZooKeeper } from "./zooKeeper.ts";
 import { ThrottledOpError } from "./zooKeeperErrors.ts";
 
@@ -16,7 +17,7 @@ export async function retryThrottled<T>(
 ): Promise<T> {
   for (let retries: Retries | undefined; ;) {
     try {
-      return await send();
+      return await sendUncounted(zk, send);
     } catch (error) {
       if (!(error instanceof ThrottledOpError)) throw error;
       await (retries ??= new Retries(zk)).wait(error, signal);
@@ -40,25 +41,31 @@ export function withRetries(zk: ZooKeeper): Requests {
   };
 }
 
+/**
+ * Adds a watch for a recipe. Its reader gets `missed` after every reconnect, because servers that were
+ * restored from a backup can have different data at the zxid that the client saw last.
+ */
+export function addRecipeWatch(zk: ZooKeeper, path: string, options?: WatchOptions): WatchReader {
+  const reader = sendUncounted(zk, () => zk.watch(path, options)) as WatchReader;
+  reader.missesOnReconnect = true;
+  return reader;
+}
+
 /** A watch that is added again if the server throttles it. Its reader then gets `missed`. */
 export class RetryingWatch implements Watch {
   readonly #path: string;
   readonly #add: () => Watch;
   readonly #retries: Retries;
   readonly #returned = new AbortController();
+  readonly #untrack: () => void;
   #watch: Watch;
 
   constructor(zk: ZooKeeper, path: string, options?: WatchOptions) {
     this.#path = path;
-    this.#add = () => zk.watch(path, options);
+    this.#add = () => addRecipeWatch(zk, path, options);
     this.#retries = new Retries(zk);
     this.#watch = this.#add();
-  }
-
-  /** The error with which the watch has failed permanently, unless a reader has already received it. */
-  get error(): unknown {
-    const error = getWatchError(this.#watch);
-    return error instanceof ThrottledOpError ? undefined : error;
+    this.#untrack = trackAcquisition(zk);
   }
 
   async next(): Promise<IteratorResult<WatchEvent, undefined>> {
@@ -75,6 +82,7 @@ export class RetryingWatch implements Watch {
 
   return(): Promise<IteratorResult<WatchEvent, undefined>> {
     this.#returned.abort();
+    this.#untrack();
     return this.#watch.return();
   }
 

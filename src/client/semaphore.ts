@@ -41,5 +41,6 @@ export async function semaphore(zk: ZooKeeper, path: string, options: SemaphoreO
       turn.leave().catch(() => {});
     }
   };
-  return holdPlace(zk, "lease", { reach, leave: () => lease.leave() }, options.signal);
+  const isOvertaken = (): Promise<boolean> => lease.isOvertaken(options.leases);
+  return holdPlace(zk, "lease", { reach, isOvertaken, leave: () => lease.leave() }, options.signal);
 }

@@ -32,13 +32,18 @@ export function listen(
   }
   if (typeof listener !== "function")
     throw new TypeError(`the listener is ${shown(listener)}; write a function`);
-  const stop = session.onState((state) => {
+  if (signal?.aborted === true) return () => {};
+  const stopListening = session.onState((state) => {
     if (event === "state" || event === state) tell(listener, state);
   });
-  if (signal?.aborted === true) stop();
-  const cancel = onAbort(signal, stop);
-  return () => {
-    stop();
+  let count = event === "state" || event === "connecting" ? 1 : 0;
+  session.stateListeners += count;
+  const stop = (): void => {
+    stopListening();
     cancel();
+    session.stateListeners -= count;
+    count = 0;
   };
+  const cancel = onAbort(signal, stop);
+  return stop;
 }

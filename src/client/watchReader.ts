@@ -28,13 +28,10 @@ interface Waiter {
   readonly reject: (reason: unknown) => void;
 }
 
-/** Returns the error with which a watch has failed, unless a reader has already received it. */
-export function getWatchError(watch: Watch): unknown {
-  return watch instanceof WatchReader ? watch.error : undefined;
-}
-
 /** Holds the events until they are read. */
 export class WatchReader implements Watch {
+  /** True if the reader gets `missed` after every reconnect. */
+  missesOnReconnect = false;
   readonly #path: string;
   readonly #onReturn: () => void;
   #events: WatchEvent[] = [];
@@ -49,6 +46,7 @@ export class WatchReader implements Watch {
     this.#onReturn = onReturn;
   }
 
+  /** The error with which the watch has failed, unless a reader has already received it. */
   get error(): unknown {
     return this.#end === "done" ? undefined : this.#end?.error;
   }

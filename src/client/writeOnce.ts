@@ -6,7 +6,7 @@ import { checkRecipe, recipeAcl, type AclOptions } from "./recipeCall.ts";
 import type { RequestOptions } from "./requestOptions.ts";
 import { withRetries } from "./retryingClient.ts";
 import { unless } from "./unless.ts";
-import type { ZooKeeper } from "./zooKeeper.ts";
+import { sessionOf, type ZooKeeper } from "./zooKeeper.ts";
 import { ConnectionLossError, NoNodeError } from "./zooKeeperErrors.ts";
 
 /** `acl` applies to the receipt and its parents. A `create` operation has its own `acl`. */
@@ -36,6 +36,9 @@ export async function writeOnce(
   const receipt = childOf(receipts, `${newMark(zk)}-receipt`);
   // A repeated write has the data of the call, even if the caller uses its arrays again.
   const all: MultiOp[] = [...ops.map(copyOf), { create: receipt, mode: "ephemeral", acl }];
+  // Unlike the receipt, the caller's own ephemeral znodes outlast this call.
+  if (ops.some((op) => "create" in op && op.mode?.startsWith("ephemeral") === true))
+    sessionOf(zk).acquisitions++;
   let mayExist = false;
   try {
     for (let tries = triesFor(ops.map((op) => (("data" in op) ? (op.data ?? "") : ""))); ;) {

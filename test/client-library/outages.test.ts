@@ -12,6 +12,7 @@ import {
 } from "../../src/client/clientNames.ts";
 import { connectWith } from "../../src/client/connectWith.ts";
 import * as recipes from "../../src/client/recipes.ts";
+import { unless } from "../../src/client/unless.ts";
 import { sessionOf } from "../../src/client/zooKeeper.ts";
 import { SeededRandom } from "../simulation/random.ts";
 import { SimulatedDisk } from "../simulation/simulatedDisk.ts";
@@ -94,6 +95,46 @@ describe("the client library in a long outage", () => {
     expect((await lock(zk, "/lock")).lost.aborted).to.equal(false);
   });
 
+  const acquirers: Record<string, (zk: ZooKeeper, path: string) => Promise<Pick<HeldLock, "lost">>> = {
+    lock,
+    semaphore: (zk, path) => semaphore(zk, path, { leases: 1 }),
+    joinGroup,
+    doubleBarrier: (zk, path) => doubleBarrier(zk, path, { members: 1 }),
+    leaderLatch: async (zk, path) => (await recipes.leaderLatch(zk, path).next()).value as HeldLock,
+    async queue(zk, path) {
+      await queue(zk, path).put("job");
+      return queue(zk, path).take();
+    },
+  };
+  for (const [name, acquire] of Object.entries(acquirers))
+    scenario(`${name} is not handed out lost if the session is closed in the same tick`, async () => {
+      for (let microtasks = 0; microtasks < 30; microtasks++) {
+        const zk = await machine.connect();
+        const exists = zk.exists.bind(zk);
+        const closeSoon = async (): Promise<void> => {
+          for (let i = 0; i < microtasks; i++) await Promise.resolve();
+          await zk.close();
+        };
+        // The last read directly follows the request that watches the same znode.
+        const session = sessionOf(zk);
+        const send = session.send.bind(session);
+        let watched = "";
+        session.send = (call) => {
+          if (call.type !== OpCode.sync) watched = call.type === OpCode.addWatch ? call.path : "";
+          send(call);
+        };
+        zk.exists = async (path, options) => {
+          const isLast = watched === path;
+          const stat = await exists(path, options);
+          if (isLast && stat?.ephemeralOwner === zk.session.id) void closeSoon();
+          return stat;
+        };
+        const held = await acquire(zk, `/run-${microtasks}`).catch(unless(SessionExpiredError, undefined));
+        expect(held?.lost.aborted, `after ${microtasks} microtasks`).to.not.equal(true);
+        await zk.closed;
+      }
+    });
+
   for (const [data, disksOf] of [
     ["older data", () => ensemble.backUp()],
     ["no data", emptyDisks],
@@ -128,6 +169,7 @@ describe("the client library in a long outage", () => {
   scenario("keeps its session if one member returns with older data", async () => {
     const [oldDisk] = ensemble.backUp();
     const clients = [await connectWith(machine, "a:1", { sessionTimeoutMs }), await machine.connect()];
+    clients[0].on("state", () => {});
     for (const zk of clients) await zk.create("/e-", "", { mode: "ephemeral-sequential" });
     await sleep(100);
     ensemble.killAll(outageMs, [oldDisk, ...ensemble.backUp().slice(1)]);
@@ -211,16 +253,98 @@ describe("the client library in a long outage", () => {
     expect(held.lost.aborted).to.equal(false);
   });
 
+  async function captureWarnings(body: () => Promise<unknown>): Promise<string[]> {
+    const [output, warnings] = [console, [] as string[]];
+    const { warn } = output;
+    output.warn = (text: string) => void warnings.push(text);
+    await body().finally(() => (output.warn = warn));
+    return warnings;
+  }
+
   scenario("warns about lasting throttling without keepSession", async () => {
     const zk = await machine.connect();
     const held = await lock(zk, "/lock");
     failRequests(zk, OpCode.delete, 7);
-    const [output, warnings] = [console, [] as string[]];
-    const { warn } = output;
-    output.warn = (text: string) => void warnings.push(text);
-    await held.release().finally(() => (output.warn = warn));
+    const warnings = await captureWarnings(() => held.release());
     expect(warnings[0]).to.match(/^zabra\/client: .*; retrying$/);
   });
+
+  scenario("warns about a long outage unless the application listens to the state", async () => {
+    const zk = await connectWith(machine, "a:1,b:2,c:3", { sessionTimeoutMs });
+    const runOutage = (): Promise<string[]> =>
+      captureWarnings(async () => {
+        ensemble.killAll(2.2 * sessionTimeoutMs);
+        await sleep(1);
+        await zk.sync();
+        await sleep(sessionTimeoutMs);
+      });
+    const stopListening = zk.on("state", () => {});
+    expect(await runOutage()).to.deep.equal([]);
+    stopListening();
+    const warnings = await runOutage();
+    expect(warnings[0]).to.match(/^zabra\/client: no connection for 1500 ms: .*; retrying$/);
+    expect(warnings[1]).to.include("no connection for 3000 ms");
+    expect(await captureWarnings(() => sleep(outageMs))).to.deep.equal([]);
+  });
+
+  scenario("fires lost without delay although addWatch was throttled", async () => {
+    const [zk, other] = [await machine.connect(), await connectOther()];
+    failRequests(zk, OpCode.addWatch, 4);
+    const held = await lock(zk, "/lock");
+    await other.delete(held.path);
+    await sleep(20);
+    expect(held.lost.aborted).to.equal(true);
+  });
+
+  scenario("fires lost without delay although the read after a reconnect is throttled", async () => {
+    const [zk, other] = [await machine.connect(), await connectOther()];
+    const held = await lock(zk, "/lock");
+    failRequests(zk, OpCode.exists, 4);
+    machine.cutOff(0);
+    await other.create("/a");
+    await zk.sync();
+    await other.delete(held.path);
+    await sleep(20);
+    expect(held.lost.aborted).to.equal(true);
+  });
+
+  const completedCalls: Record<string, (zk: ZooKeeper) => Promise<unknown>> = {
+    "counter.add": (zk) => recipes.counter(zk, "/counter").add(),
+    "queue.put": (zk) => queue(zk, "/jobs").put("job"),
+    "a released lock": async (zk) => (await lock(zk, "/lock")).release(),
+    "a closed cache": async (zk) => (await recipes.cacheTree(zk, "/config")).close(),
+    async "a finished job"(zk) {
+      await queue(zk, "/jobs").put("job");
+      await (await queue(zk, "/jobs").take()).done();
+    },
+    async "a lifted barrier"(zk) {
+      const barrier = recipes.barrier(zk, "/barrier");
+      await barrier.raise();
+      await Promise.all([barrier.wait(), sleep(30).then(() => barrier.lift())]);
+    },
+  };
+  const lastingCalls: typeof completedCalls = {
+    "an ephemeral znode of writeOnce": (zk) => recipes.writeOnce(zk, [{ create: "/me", mode: "ephemeral" }]),
+    "an open cache": (zk) => recipes.cacheTree(zk, "/config"),
+    "a pending lock": async (zk) => void lock(zk, "/lock").catch(() => {}),
+    "a pending take": async (zk) =>
+      void queue(zk, "/jobs")
+        .take()
+        .catch(() => {}),
+  };
+  for (const [name, call] of Object.entries({ ...completedCalls, ...lastingCalls })) {
+    const isKept = name in completedCalls;
+    scenario(`kept.run ${isKept ? "keeps" : "replaces"} the session for a retry after ${name}`, async () => {
+      await using kept = keepSession(() => machine.connect(), { onError: () => {} });
+      const sessions: ZooKeeper[] = [];
+      await kept.run(async (zk) => {
+        if (sessions.push(zk) > 1) return;
+        await call(zk);
+        throw new ThrottledOpError();
+      });
+      expect(sessions[0] === sessions[1]).to.equal(isKept);
+    });
+  }
 
   scenario("keeps a watch if the request that restores it is throttled", async () => {
     const zk = await machine.connect();
@@ -446,6 +570,111 @@ describe("the client library in a long outage", () => {
     await sleep(outageMs);
     await takeAll(await connectOther());
     expect(await zk.ephemerals()).to.deep.equal([own]);
+  });
+
+  /** Opens a session that outlasts a restore without losing its locks to the timeout. */
+  const connectLongLived = (on = machine): Promise<ZooKeeper> =>
+    connectWith(on, "a:1,b:2,c:3", { sessionTimeoutMs: 40 * sessionTimeoutMs });
+
+  for (const [name, acquire] of Object.entries({
+    lock: (zk: ZooKeeper) => lock(zk, "/lock"),
+    writeLock: (zk: ZooKeeper) => recipes.writeLock(zk, "/lock"),
+    semaphore: (zk: ZooKeeper) => semaphore(zk, "/pool", { leases: 1 }),
+  }))
+    scenario(`${name} has one holder after a restore brings back an expired waiter`, async () => {
+      const [zk, partitioned] = [await connectLongLived(), new ClientMachine(ensemble, random)];
+      const waiter = await partitioned.connect();
+      // The waiter is first in line, but its last read stalls until after the restore.
+      const exists = waiter.exists.bind(waiter);
+      let resume = (): void => {};
+      const resumed = new Promise<void>((resolve) => (resume = resolve));
+      waiter.exists = (path, options) => resumed.then(() => exists(path, options));
+      const revived = acquire(waiter);
+      await sleep(100);
+      const holding = acquire(zk);
+      await sleep(100);
+      const backup = ensemble.backUp();
+      partitioned.cutOff(outageMs);
+      const held = await holding;
+      ensemble.killAll(0, backup);
+      partitioned.cutOff(0);
+      resume();
+      await revived;
+      await zk.sync();
+      await sleep(100);
+      expect(String(held.lost.reason)).to.include("older data");
+    });
+
+  scenario("keeps all kinds of locks across a reconnect while others wait for them", async () => {
+    const [zk, other] = [await connectLongLived(), await connectOther()];
+    const take = async (each: ZooKeeper): Promise<HeldLock[]> =>
+      Promise.all([recipes.readLock(each, "/shared"), semaphore(each, "/pool", { leases: 2 })]);
+    const held = [...(await take(other)), ...(await take(zk)), await lock(zk, "/lock")];
+    for (const path of ["/shared", "/lock"]) recipes.writeLock(other, path).catch(() => {});
+    semaphore(other, "/pool", { leases: 2 }).catch(() => {});
+    await sleep(100);
+    machine.cutOff(0);
+    await sleep(sessionTimeoutMs);
+    expect(held.filter(({ lost }) => lost.aborted)).to.deep.equal([]);
+  });
+
+  scenario("notices a restore that has reached exactly the zxid of the last reply", async () => {
+    const otherMachine = new ClientMachine(ensemble, random);
+    const [zk, other] = [await connectLongLived(), await connectLongLived(otherMachine)];
+    await sleep(100);
+    // The other session must not see a zxid of the first restore.
+    otherMachine.cutOff(100 * outageMs);
+    const backups = [ensemble.backUp(), ensemble.backUp()];
+    // Both restores start the same epoch, and the same number of transactions follows.
+    const restoreAndLock = async (each: ZooKeeper): Promise<HeldLock> => {
+      ensemble.killAll(0, backups.pop());
+      await sleep(600);
+      return lock(each, "/lock");
+    };
+    const first = await restoreAndLock(zk);
+    const cache = await recipes.cacheChildren(zk, "/lock");
+    otherMachine.cutOff(0);
+    machine.cutOff(outageMs);
+    const second = await restoreAndLock(other);
+    expect(second.token).to.equal(first.token);
+    await zk.sync();
+    await sleep(100);
+    expect([first.lost.aborted, ...cache.znodes.keys()]).to.deep.equal([true, second.path]);
+  });
+
+  scenario("reports missed events if a restore undoes only what a watch has reported", async () => {
+    const zk = await connectLongLived();
+    await sleep(100);
+    const backups = [ensemble.backUp(), ensemble.backUp()];
+    const restoreAndConnect = async (): Promise<ZooKeeper> => {
+      ensemble.killAll(0, backups.pop());
+      await sleep(600);
+      return connectLongLived(new ClientMachine(ensemble, random));
+    };
+    const writer = await restoreAndConnect();
+    const watch = zk.watch("/a");
+    await zk.sync();
+    await writer.create("/a");
+    expect((await watch.next()).value?.type).to.equal("created");
+    await writer.close();
+    machine.cutOff(sessionTimeoutMs);
+    await restoreAndConnect();
+    expect((await watch.next()).value?.type).to.equal("missed");
+  });
+
+  scenario("a barrier keeps its waiters if a restore brings back an earlier barrier", async () => {
+    const barrier = recipes.barrier(await connectLongLived(), "/barrier");
+    await barrier.raise();
+    await sleep(100);
+    const backup = ensemble.backUp();
+    await barrier.lift();
+    await barrier.raise();
+    const passed = barrier.wait().then(() => "passed");
+    await sleep(100);
+    ensemble.killAll(0, backup);
+    expect(await Promise.race([passed, sleep(outageMs)])).to.equal(undefined);
+    await barrier.lift();
+    await passed;
   });
 
   scenario("keepSession reports the outage, and then restores memberships and tasks", async () => {

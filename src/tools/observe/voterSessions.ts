@@ -1,5 +1,5 @@
 import { connect, type ConnectOptions } from "../../client/node/nodeClient.ts";
-import type { ZooKeeper } from "../../client/zooKeeper.ts";
+import { sessionOf, type ZooKeeper } from "../../client/zooKeeper.ts";
 import { ConnectionLossError } from "../../client/zooKeeperErrors.ts";
 import { errorText } from "../../core/thrown.ts";
 import { delay, steadyMs } from "../../node/realTime.ts";
@@ -80,6 +80,8 @@ export class VoterSessions {
   async #hold(address: string, onOpen: () => void): Promise<unknown> {
     const signal = this.#signal;
     const zk = await connect(address, { ...this.#client, sessionTimeoutMs: 10_000, oneRound: true, signal });
+    // The caller logs a lost session itself.
+    sessionOf(zk).onRetry = () => {};
     // The top byte of a session ID is the ID of the server that created the session.
     const session: VoterSession = { id: Number(BigInt.asUintN(8, zk.session.id >> 56n)), zk, failure: null };
     this.#sessions.add(session);

@@ -116,6 +116,8 @@ export class CliSession {
   #opened(zk: ZooKeeper, server: string): WireClient {
     const client = new WireClient(zk, server);
     this.#client = client;
+    // The shell reports a lost connection itself.
+    sessionOf(zk).onRetry = () => {};
     this.#state = zk.session.state;
     this.#tell(this.#state);
     let lostMs = 0;

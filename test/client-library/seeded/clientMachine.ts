@@ -41,6 +41,8 @@ export class ClientMachine implements ClientWorld {
 
   async connect(signal?: AbortSignal): Promise<ZooKeeper> {
     const zk = await connectWith(this, "a:1,b:2,c:3", { sessionTimeoutMs, ...(signal && { signal }) });
+    // Without a listener, each long outage prints warnings.
+    zk.on("state", () => {});
     return (this.session = zk);
   }
 

@@ -1,0 +1,35 @@
+import { sessionOf, type ZooKeeper } from "./zooKeeper.ts";
+
+/*
+ * Tracks what a failed task may have left in its session. The session counts the application's own ephemeral
+ * znodes and watches, and never learns of their removal. Recipes register theirs here until they are removed.
+ */
+
+const activeIds = new WeakMap<ZooKeeper, Set<number>>();
+let lastId = 0;
+
+/** Registers a lock, a watch or a call that may acquire one. Call the result once it is released. */
+export function trackAcquisition(zk: ZooKeeper): () => void {
+  const id = ++lastId;
+  const ids = (activeIds.get(zk) ?? new Set<number>()).add(id);
+  activeIds.set(zk, ids);
+  return () => void ids.delete(id);
+}
+
+/** Sends a recipe's request without counting it as an acquisition of the application. */
+export function sendUncounted<T>(zk: ZooKeeper, send: () => T): T {
+  const session = sessionOf(zk);
+  const { acquisitions } = session;
+  try {
+    return send();
+  } finally {
+    session.acquisitions = acquisitions;
+  }
+}
+
+/** Returns a predicate that is true if the session may still hold something acquired after this call. */
+export function observeAcquisitions(zk: ZooKeeper): () => boolean {
+  const session = sessionOf(zk);
+  const [count, startId] = [session.acquisitions, lastId];
+  return () => session.acquisitions > count || [...(activeIds.get(zk) ?? [])].some((id) => id > startId);
+}
