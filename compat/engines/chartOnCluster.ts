@@ -12,6 +12,7 @@ import {
   checkVolumeExpansion,
 } from "./chartOperations.ts";
 import { certificateNames, chart, extractFirstChart, issue, password } from "./chartSamples.ts";
+import { checkBackupAndRestore } from "./disasterRecovery.ts";
 import type { Ensemble } from "./kubernetesEnsemble.ts";
 import { apply, call } from "./kubernetesTools.ts";
 import { eventually } from "./programs.ts";
@@ -48,63 +49,6 @@ function addClaim({ namespace }: Ensemble): Promise<void> {
     metadata: { name: "backups", namespace },
     spec,
   });
-}
-
-/** Runs a Job of one of the CronJobs, by the commands of the chart's README, and returns its log. */
-async function runJob(
-  ensemble: Ensemble,
-  kind: string,
-  name: string,
-  ...variables: readonly string[]
-): Promise<string> {
-  let job = await ensemble.kubectl(
-    "create",
-    "job",
-    name,
-    `--from=cronjob/zookeeper-${kind}`,
-    "--dry-run=client",
-    "-oyaml",
-  );
-  if (variables.length > 0)
-    job = await call("kubectl", ["set", "env", "--local", "-f-", "-oyaml", ...variables], job);
-  await call("kubectl", ["--namespace", ensemble.namespace, "create", "-f-"], job);
-  const outcome = await eventually(async () => {
-    const types = await ensemble.kubectl(
-      "get",
-      "job",
-      name,
-      "--output=jsonpath={.status.conditions[*].type}",
-    );
-    assert.match(types, /Complete|Failed/);
-    return types;
-  });
-  const log = await ensemble.kubectl("logs", `job/${name}`);
-  assert.match(outcome, /Complete/, log);
-  return log;
-}
-
-/** Znodes that only their owner may read are saved, damaged, and brought back: first a part, then all. */
-async function checkWayBack(ensemble: Ensemble, name: string): Promise<void> {
-  const [one, two] = [`/${name}-one`, `/${name}-two`];
-  const owner = { ...ensemble.options, auth: [{ scheme: "digest", auth: "owner:secret" }] };
-  const ask: Ensemble["ask"] = (use) => ensemble.ask(use, undefined, owner);
-  const state = (): Promise<string[]> =>
-    ask(async (zk) => {
-      await zk.sync();
-      return Promise.all(
-        [one, two].map(async (path) => Buffer.from((await zk.get(path)).data ?? []).toString()),
-      );
-    });
-  await ask((zk) => Promise.all([one, two].map((path) => zk.create(path, "saved", { acl: "creator" }))));
-  const log = await runJob(ensemble, "backup", `${name}-backup`);
-  const [, backup] = /\/backups\/(zookeeper\/[^\s:,]+)/.exec(log) ?? assert.fail(log);
-  await ask((zk) => Promise.all([one, two].map((path) => zk.set(path, "damaged"))));
-  assert.ok((await runJob(ensemble, "restore", `${name}-list`)).includes(backup), "the backup is not listed");
-  await runJob(ensemble, "restore", `${name}-part`, `BACKUP=${backup}`, `ZNODE=${one}`);
-  assert.deepEqual(await state(), ["saved", "damaged"]);
-  await ask((zk) => zk.delete(one));
-  await runJob(ensemble, "restore", `${name}-all`, `BACKUP=${backup}`);
-  assert.deepEqual(await state(), ["saved", "saved"]);
 }
 
 /** Clients without a login lose their connection. */
@@ -164,7 +108,7 @@ export async function checkPlainChart(ensemble: Ensemble, folder: string): Promi
     assert.equal(await text(connectTcp(2181, ensemble.host(0)).end("ruok")), "imok");
   });
   await check("the commands of NOTES.txt work with passwords", () => checkNotes(ensemble));
-  await check("a backup and the way back, with logins", () => checkWayBack(ensemble, "plain"));
+  await check("the jobs back up and restore with passwords", () => checkBackupAndRestore(ensemble, "plain"));
   await check("TLS is turned on later, with the data", async () => {
     const keys = await issue(folder, await certificateNames(ensemble.namespace));
     await addSecret(ensemble, "keys", keys);
@@ -189,9 +133,8 @@ export async function checkSecuredChart(ensemble: Ensemble, folder: string): Pro
   const values = {
     tls: { secret: "keys" },
     logins: { secret: "users" },
-    backup: { claim: "backups", schedule: "* * * * *", keep: 100 },
+    backup: { claim: "backups" },
   };
-  const unscheduled = { ...values, backup: { ...values.backup, schedule: "@yearly" } };
   ensemble.options = { tls: { ca, cert, key } };
   await check("the chart starts with TLS, and turns away clients without a certificate", async () => {
     await addSecret(ensemble, "keys", await issue(folder, names));
@@ -205,12 +148,7 @@ export async function checkSecuredChart(ensemble: Ensemble, folder: string): Pro
   await check("with TLS, helm upgrade goes from three to five and back, and loses no write", () =>
     ensemble.growAndShrink((replicas) => upgrade(ensemble, { ...values, replicas })),
   );
-  await check("backups are taken by the clock", async () => {
-    const words = ["get", "cronjob", "zookeeper-backup", "--output=jsonpath={.status.lastSuccessfulTime}"];
-    await eventually(async () => assert.notEqual(await ensemble.kubectl(...words), ""), 180_000);
-    await upgrade(ensemble, unscheduled);
-  });
-  await check("a backup and the way back, with TLS", () => checkWayBack(ensemble, "secured"));
+  await check("the jobs back up and restore with TLS", () => checkBackupAndRestore(ensemble, "secured"));
   await check("a renewed certificate is used without a restart", async () => {
     const containers = (): Promise<string[]> => Promise.all([0, 1, 2].map((i) => ensemble.running(i)));
     const before = await containers();
@@ -229,10 +167,10 @@ export async function checkSecuredChart(ensemble: Ensemble, folder: string): Pro
     }
     assert.deepEqual(await containers(), before);
   });
-  await checkNewInstallations(ensemble, unscheduled);
+  await checkNewInstallations(ensemble, values);
 }
 
-/** After a backup that has /secured-two. */
+/** Requires the znode /secured-two. */
 async function checkNewInstallations(ensemble: Ensemble, values: object): Promise<void> {
   const uninstall = async (): Promise<void> => {
     await call("helm", ["uninstall", "zookeeper", "--namespace", ensemble.namespace, "--wait"]);
@@ -247,15 +185,6 @@ async function checkNewInstallations(ensemble: Ensemble, values: object): Promis
     await uninstall();
     await upgrade(ensemble, values);
     await ensemble.settled(3);
-    assert.ok(await hasData());
-  });
-  await check("after the loss of all volumes, a new installation gets the data of a backup", async () => {
-    await uninstall();
-    await ensemble.kubectl("delete", "pvc", "--selector=app.kubernetes.io/component=server");
-    await upgrade(ensemble, values);
-    await ensemble.settled(3);
-    assert.ok(!(await hasData()));
-    await runJob(ensemble, "restore", "after-loss", "BACKUP=zookeeper");
     assert.ok(await hasData());
   });
 }

@@ -124,7 +124,7 @@ describe("without its texts, the program does the same", function () {
     const data = goldenDiskPath("fuzzy/data");
     const folders = { snapshots: join(data, "version-2"), logs: join(data, "version-2") };
     const load = (zxid?: bigint) =>
-      withProgress("", () => loadFolder(folders, zxid === undefined ? undefined : { zxid }, () => undefined));
+      withProgress("", () => loadFolder(folders, zxid === undefined ? undefined : { zxid }));
     const newest = await load();
     const { changedMs } = await load(newest.zxid - 3n);
     const moments = [

@@ -8,10 +8,12 @@ import { ExitCode } from "../../shell/exitCodes.ts";
 import { delay, steadyMs, wallMs } from "../../node/realTime.ts";
 import { connectionHelp } from "../connection/connectionForm.ts";
 import { isAdminAddress } from "../transfer/adminSnapshot.ts";
+import { groupHistories } from "../transfer/backupHistories.ts";
 import { backupTime, clockFault } from "../transfer/backupNames.ts";
 import { findObserverDirectory, findStaleReason, notesName } from "../transfer/observerDirectory.ts";
 import { countText, withProgress } from "../transfer/progressLine.ts";
 import { readToolWords, stopSignal } from "../transfer/toolWords.ts";
+import { deleteHistory, printBackups } from "./manageBackups.ts";
 import { removeOld, type Retention } from "./removeOld.ts";
 import { megabytes, takeBackup, type Backup, type BackupForm } from "./takeBackup.ts";
 
@@ -24,10 +26,16 @@ path. Nothing is left of a backup that fails.
   --from <dataDir>        the folders of a server on this machine, with its logs: for the state at any time
   --logs <dataLogDir>     the folder of its logs, if it is another one
   --gzip                  compress the snapshots
-  --keep <n>              keep the newest n backups of this ensemble in <folder>, and delete older ones
+  --keep <n>              keep the newest n backups of the current history in <folder>, and delete older ones
   --keep-days <n>         keep those of the last n days; with --keep, both rules keep theirs
   --every <time>          take one after the other, as in 30m, 1h or 1d, until a signal comes
   --quiet                 print nothing if all is well, as for cron
+  --list                  take no backup; list the backups in <folder> by history
+  --delete-history <backup>
+                          take no backup; delete all backups of the history that <backup> belongs to
+
+A new history begins when an ensemble loses its data or is rolled back. --keep and --keep-days never delete
+the backups of another history.
 
 A backup contains every znode. To share it with a group, run chmod 750 <folder>. A <folder> that is new or open
 to all users gets backups that other users cannot read.
@@ -44,6 +52,8 @@ const options = {
   "keep-days": { type: "string" },
   every: { type: "string" },
   quiet: { type: "boolean", short: "q", default: false },
+  list: { type: "boolean", default: false },
+  "delete-history": { type: "string" },
   help: { type: "boolean", short: "h", default: false },
 } as const;
 
@@ -57,7 +67,12 @@ export async function runBackup(words: readonly string[]): Promise<ExitCode> {
   const [parent] = positionals;
   if (parent === undefined)
     throw new ZabraError("name a folder for the backups, as in zabra backup /backups");
-  const { from, logs, gzip, every } = values;
+  const { from, logs, gzip, every, list, "delete-history": obsolete } = values;
+  if (list || obsolete !== undefined) {
+    if (obsolete !== undefined) await deleteHistory(parent, obsolete);
+    if (list) await printBackups(parent);
+    return ExitCode.EXECUTION_FINISHED;
+  }
   const retention = {
     count: countOf("--keep", values.keep),
     days: countOf("--keep-days", values["keep-days"]),
@@ -100,7 +115,8 @@ async function backUp({ backup, retention, isQuiet }: Task, signal: AbortSignal)
     if (!signal.aborted) throw error;
     throw new ZabraError("stopped, and nothing of the backup is left", "", { code: "FAILED" });
   });
-  const { folder, bytes, nodeCount, zxid, isExact } = taken;
+  const { folder, zxid } = taken;
+  const { bytes, nodeCount, isExact } = taken.record;
   if (!isQuiet) process.stdout.write(`${folder}\n`);
   note(`${countText(nodeCount)} znodes up to ${formatHex(zxid)}, ${megabytes(bytes)}, read again`);
   const { from } = backup;
@@ -135,27 +151,32 @@ async function checkObserver(from: string, { count, days }: Retention, signal: A
 
 /** Removes old backups, and says what has gone and what stays. */
 async function cleanUp(taken: Backup, { backup, retention, isQuiet }: Task, note: typeof say): Promise<void> {
-  const { folder, older } = taken;
+  const { folder, record, older } = taken;
   const { parent } = backup;
-  const fault = clockFault(
-    [{ folder, timeMs: backupTime(basename(folder)) ?? 0, record: taken.record }, ...older],
-    wallMs(),
-  );
+  const timeMs = backupTime(basename(folder)) ?? 0;
+  const all = [{ folder, timeMs, number: record.number, record }, ...older.backups];
+  const fault = clockFault(all, wallMs());
   if (fault !== null) say(`${fault}. Backups count in the order in which they were made`);
+  const [current, ...others] = groupHistories(all, "certain");
+  // The first backup after a data loss needs attention, even with --quiet.
+  const report = current.length === 1 ? say : note;
+  for (const [newest, ...rest] of others)
+    report(
+      `kept ${newest.folder}${rest.length === 0 ? "" : ` and ${rest.length} more`}: of another ensemble, or from before ` +
+        `a data loss or a rollback. When you no longer need that history, run: zabra backup ${shellWord(parent)} ` +
+        `--delete-history ${shellWord(newest.folder)}`,
+    );
   if (retention.count === undefined && retention.days === undefined) return;
-  const { removed, strange, kept, failed } = await withProgress(
+  for (const old of older.unreadable)
+    say(
+      `kept ${old.folder}, which is unreadable: ${old.reason}. To delete it, run: rm -r ${shellWord(old.folder)}`,
+    );
+  const { removed, failed } = await withProgress(
     "removing old backups",
-    () => removeOld(parent, older, taken, retention, wallMs()),
+    () => removeOld(parent, current, retention, wallMs()),
     isQuiet,
   );
   for (const old of removed) note(`removed ${old}`);
-  for (const old of kept) say(`kept ${old}`);
-  const [first, ...others] = strange;
-  if (first !== undefined)
-    note(
-      `kept ${first}${others.length === 0 ? "" : ` and ${others.length} more`}: of another ensemble, or from before this one started ` +
-        "again without data. Delete by hand what nobody needs",
-    );
   if (failed.length > 0)
     throw new ZabraError(`the backup is taken, and old ones cannot be removed: ${failed.join("; ")}`, "", {
       code: "FAILED",

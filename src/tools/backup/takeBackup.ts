@@ -1,6 +1,6 @@
 import { createWriteStream, existsSync } from "node:fs";
-import { chmod, mkdir, readdir, rename, rm, stat, writeFile } from "node:fs/promises";
-import { join } from "node:path";
+import { chmod, mkdir, rename, rm, stat } from "node:fs/promises";
+import { basename, join } from "node:path";
 import { Readable } from "node:stream";
 import { pipeline } from "node:stream/promises";
 import { createGzip } from "node:zlib";
@@ -13,10 +13,11 @@ import { shellWord } from "../../shell/shellWord.ts";
 import { delay, steadyMs, wallMs } from "../../node/realTime.ts";
 import type { ConnectionForm } from "../connection/connectionForm.ts";
 import { askForSnapshot, isAdminAddress, type AdminSnapshot } from "../transfer/adminSnapshot.ts";
-import { backupName, listBackups, numberOf, type NamedBackup } from "../transfer/backupNames.ts";
-import { recordOf, recordPath, recordText, type BackupRecord } from "../transfer/backupRecord.ts";
-import { dataFolderIn, hasLogs, loadFile, refuseLogs } from "../transfer/findState.ts";
-import { loadFolder } from "../transfer/loadFolder.ts";
+import { createRecord, readCatalog, type Catalog } from "../transfer/backupHistories.ts";
+import { backupName, listBackups } from "../transfer/backupNames.ts";
+import { writeRecord, type BackupRecord } from "../transfer/backupRecord.ts";
+import { loadFile, refuseLogs } from "../transfer/findState.ts";
+import { dataFolderIn, hasLogs, loadFolder } from "../transfer/loadFolder.ts";
 import { findObserverDirectory } from "../transfer/observerDirectory.ts";
 import { sayProgress } from "../transfer/progressLine.ts";
 import type { StoredState } from "../transfer/storedState.ts";
@@ -40,14 +41,10 @@ export interface BackupForm {
 export interface Backup {
   readonly folder: string;
   readonly record: BackupRecord;
-  readonly nodeCount: number;
   /** See `StoredState`. */
   readonly zxid: bigint;
-  readonly isExact: boolean;
-  /** Length of all its files. */
-  readonly bytes: number;
-  /** Backups that were there before, the last one first. */
-  readonly older: readonly NamedBackup[];
+  /** The backups that were there before. */
+  readonly older: Catalog;
 }
 
 /**
@@ -81,22 +78,25 @@ export async function takeBackup(
   const folder = own.path;
   try {
     for (const fault of await removeUnfinished(parent, folder)) warn(fault);
+    // This comes first, so that only one tree is in memory at a time. A stored record is only a cache.
+    const older = await readCatalog(await listBackups(parent), (old, record) =>
+      writeRecord(old, record).catch(() => undefined),
+    );
     const data = join(folder, "version-2");
     await mkdir(data);
     const { state, sureZxid } = isAdminAddress(backup.from)
       ? await fromAdmin(backup, data, signal)
       : await fromFolder(backup, data, signal);
     signal.throwIfAborted();
-    const bytes = await lengthOf(data);
-    const older = await listBackups(parent);
-    const record = recordOf(state.tree, sureZxid, 1 + Math.max(0, ...older.map(numberOf)));
-    await writeFile(recordPath(folder), recordText(record));
-    await syncFile(recordPath(folder));
+    const number = 1 + ((await listBackups(parent)).at(0)?.number ?? 0);
+    const record = await createRecord(
+      { state, sureZxid, data, number, name: basename(folder) },
+      older.backups,
+    );
+    await writeRecord(folder, record);
     await syncFolder(data);
     await syncFolder(folder);
-    const { tree, zxid, isExact } = state;
-    const named = await nameIt(folder, parent);
-    return { folder: named, record, nodeCount: tree.nodeCount, zxid, isExact, bytes, older };
+    return { folder: await nameIt(folder, parent), record, zxid: state.zxid, older };
   } catch (error) {
     await rm(folder, { recursive: true, force: true });
     if (hasCode(error, "ENOSPC") || hasCode(error, "EDQUOT"))
@@ -113,7 +113,7 @@ export async function takeBackup(
 
 /** Names a backup that can go. */
 async function oldestIn(parent: string): Promise<string> {
-  const oldest = oldestReplaced(await listBackups(parent).catch(() => []));
+  const oldest = oldestReplaced((await readCatalog(await listBackups(parent).catch(() => []))).backups);
   return oldest === undefined ? "" : `, or delete an old backup: rm -r ${shellWord(oldest.folder)}`;
 }
 
@@ -149,11 +149,6 @@ async function nameIt(folder: string, parent: string): Promise<string> {
   }
 }
 
-async function lengthOf(folder: string): Promise<number> {
-  const sizes = (await readdir(folder)).map(async (name) => (await stat(join(folder, name))).size);
-  return (await Promise.all(sizes)).reduce((sum, size) => sum + size, 0);
-}
-
 async function fromFolder(
   { from, logs, gzip }: BackupForm,
   data: string,
@@ -176,8 +171,7 @@ async function fromFolder(
     gzip,
     signal,
   });
-  // The logs are copied up to their last whole transaction, so there is nothing to warn of.
-  const state = await loadFolder({ snapshots: data, logs: data }, undefined, () => undefined);
+  const state = await loadFolder({ snapshots: data, logs: data }, undefined);
   return { state, sureZxid: state.zxid };
 }
 

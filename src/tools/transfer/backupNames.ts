@@ -9,6 +9,8 @@ export interface NamedBackup {
   readonly folder: string;
   /** The time in its name, by the clock of the machine that has taken it. */
   readonly timeMs: number;
+  /** See `BackupRecord`. 0 if it is unknown. */
+  readonly number: number;
   /** Null for a backup of an earlier release. */
   readonly record: BackupRecord | null;
 }
@@ -34,14 +36,9 @@ export async function listBackups(parent: string): Promise<NamedBackup[]> {
     .flatMap((entry) => {
       const timeMs = entry.isDirectory() ? backupTime(entry.name) : null;
       const folder = join(parent, entry.name);
-      return timeMs === null ? [] : [{ folder, timeMs, record: readRecord(folder) }];
+      return timeMs === null ? [] : [{ folder, timeMs, ...readRecord(folder) }];
     })
-    .toSorted((one, other) => numberOf(other) - numberOf(one) || other.timeMs - one.timeMs);
-}
-
-/** Returns 0 for a backup without a record. */
-export function numberOf({ record }: NamedBackup): number {
-  return record?.number ?? 0;
+    .toSorted((one, other) => other.number - one.number || other.timeMs - one.timeMs);
 }
 
 /** Backups of one second get the names of the next ones. */

@@ -1,141 +1,123 @@
+import { randomUUID } from "node:crypto";
 import { readFileSync } from "node:fs";
+import { readdir, rename, rm, stat, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { formatHex, parseHex } from "../../../protocol/longs.ts";
 import { isError } from "../../core/thrown.ts";
-import { childrenOf } from "../../core/changes/znodeWalk.ts";
-import { noNode } from "../../core/tree/nodeRef.ts";
-import type { Tree } from "../../core/tree/tree.ts";
-import { StatOffset } from "../../core/znode/statLayout.ts";
+import type { Fingerprint, Mark } from "./fingerprint.ts";
+import { syncFile } from "./syncFile.ts";
 
-/** A znode as it was: its history cannot be another one if the same znode was created at the same time. */
-interface Mark {
-  readonly path: string;
-  readonly czxid: bigint;
-  readonly ctimeMs: number;
-  readonly mzxid: bigint;
-  readonly pzxid: bigint;
-}
-
-/** What a backup says of itself, in a file beside its `version-2`. Only its name goes by a clock. */
-export interface BackupRecord {
-  /** Rises with each backup that is taken into a folder. */
+/** The content of `backup.json`, beside a backup's `version-2`. Nothing in it depends on a correct clock. */
+export interface BackupRecord extends Fingerprint {
+  /** Rises with each backup that is taken into a directory. */
   readonly number: number;
-  /** The last transaction that it has for sure. */
-  readonly zxid: bigint;
-  /** Some of its oldest znodes. Without any, there is nothing to bring back. */
-  readonly marks: readonly Mark[];
-}
-
-const fileName = "backup.json";
-const marksMax = 20;
-/** Levels of the tree in which marks are looked for. */
-const levelsMax = 8;
-
-/** Describes a state for the record of its backup. */
-export function recordOf(tree: Tree, zxid: bigint, number: number): BackupRecord {
-  const marks: Mark[] = [];
-  let parents = ["/"];
-  for (let depth = 0; depth < levelsMax && marks.length < marksMax; depth++) {
-    const children = parents.flatMap((path) =>
-      childrenOf(tree, tree.find(path)).map((name) => `${path === "/" ? "" : path}/${name}`),
-    );
-    const found = children.flatMap((path) => (path === "/zookeeper" ? [] : (markOf(tree, path) ?? [])));
-    const oldest = found.toSorted(byAge).slice(0, marksMax);
-    marks.push(...oldest.slice(0, marksMax - marks.length));
-    parents = oldest.map(({ path }) => path);
-  }
-  return { number, zxid, marks };
-}
-
-/** Returns null for an ephemeral znode, which no restore brings back. */
-function markOf(tree: Tree, path: string): Mark | null {
-  const ref = tree.find(path);
-  if (ref === noNode || tree.ownerKind(ref) === "normal") return null;
-  const stats = tree.statBlock(ref);
-  const at = tree.statAt(ref);
-  return {
-    path,
-    czxid: stats.long(at + StatOffset.czxid),
-    ctimeMs: Number(stats.long(at + StatOffset.ctime)),
-    mzxid: tree.mzxid(ref),
-    pzxid: tree.pzxid(ref),
-  };
-}
-
-function byAge(one: Mark, other: Mark): number {
-  if (one.czxid === other.czxid) return one.path < other.path ? -1 : 1;
-  return one.czxid < other.czxid ? -1 : 1;
-}
-
-/**
- * Whether two backups are of the same history: one state has become the other. Zxids alone do not tell: each
- * ensemble, and each one that starts without data, counts from 1.
- */
-function isSameHistory(one: BackupRecord, other: BackupRecord): boolean {
-  const [earlier, later] = one.zxid <= other.zxid ? [one, other] : [other, one];
-  const laterMarks = new Map(later.marks.map((mark) => [mark.path, mark]));
-  let isShared = false;
-  for (const mark of earlier.marks) {
-    const then = laterMarks.get(mark.path);
-    if (then === undefined) continue;
-    // What the later state says of the time of the earlier one is the same there.
-    const differs = (["czxid", "mzxid", "pzxid"] as const).some(
-      (field) => then[field] !== mark[field] && then[field] <= earlier.zxid,
-    );
-    if (differs) return false;
-    if (then.czxid === mark.czxid && then.ctimeMs === mark.ctimeMs) isShared = true;
-  }
-  return isShared;
-}
-
-/** Whether a newer backup can replace an old one. Without marks, that one has nothing to bring back. */
-export function isReplaced(old: BackupRecord, taken: BackupRecord): boolean {
-  return old.marks.length === 0 || isSameHistory(old, taken);
-}
-
-export function recordText({ number, zxid, marks }: BackupRecord): string {
-  const shown = marks.map(({ path, czxid, ctimeMs, mzxid, pzxid }) => [
-    path,
-    ctimeMs,
-    ...[czxid, mzxid, pzxid].map(formatHex),
-  ]);
-  return `${JSON.stringify({ number, zxid: formatHex(zxid), marks: shown })}\n`;
+  /** The ID of the history that the backup belongs to. */
+  readonly history: string;
+  /** The IDs of other histories that the backup continues. */
+  readonly continues: readonly string[];
+  /** The IDs of histories that it continues according to counters alone. Retention ignores these. */
+  readonly probablyContinues: readonly string[];
+  readonly nodeCount: number;
+  /** Whether it has no persistent znode that a client created. */
+  readonly isEmpty: boolean;
+  /** See `StoredState`. */
+  readonly isExact: boolean;
+  /** The size of its snapshots and logs. */
+  readonly bytes: number;
 }
 
 export function recordPath(folder: string): string {
-  return join(folder, fileName);
+  return join(folder, "backup.json");
 }
 
-/** Reads the record of a backup. Null if it has none, as those of earlier releases. */
-export function readRecord(folder: string): BackupRecord | null {
+/** Returns the total size of the files in a directory. */
+export async function measureFiles(directory: string): Promise<number> {
+  const sizes = (await readdir(directory)).map(async (name) => (await stat(join(directory, name))).size);
+  return (await Promise.all(sizes)).reduce((sum, size) => sum + size, 0);
+}
+
+/** Writes a record atomically. Earlier releases can read its number, its zxid and its marks. */
+export async function writeRecord(folder: string, record: BackupRecord): Promise<void> {
+  const fields = { ...record, root: formatMark(record.root), marks: record.marks.map(formatMark) };
+  const text = JSON.stringify(fields, (_, value: unknown) =>
+    typeof value === "bigint" ? formatHex(value) : value,
+  );
+  const temporary = `${recordPath(folder)}.${randomUUID()}.tmp`;
   try {
-    return parseRecord(JSON.parse(readFileSync(recordPath(folder), "utf8")));
-  } catch (error) {
-    if (!isError(error)) throw error;
-    return null;
+    await writeFile(temporary, `${text}\n`);
+    await syncFile(temporary);
+    await rename(temporary, recordPath(folder));
+  } finally {
+    await rm(temporary, { force: true });
   }
 }
 
-function parseRecord(value: unknown): BackupRecord | null {
-  if (typeof value !== "object" || value === null) return null;
-  const { number, zxid, marks }: { number?: unknown; zxid?: unknown; marks?: unknown } = value;
-  if (typeof number !== "number" || !Number.isSafeInteger(number) || !Array.isArray(marks)) return null;
-  return { number, zxid: readZxid(zxid), marks: marks.map(parseMark) };
+function formatMark({ path, ctimeMs, czxid, mzxid, pzxid, mtimeMs, version, created }: Mark): unknown[] {
+  return [path, ctimeMs, czxid, mzxid, pzxid, mtimeMs, version, created];
 }
 
-function parseMark(value: unknown): Mark {
-  const [path, ctimeMs, czxid, mzxid, pzxid]: unknown[] = Array.isArray(value) ? value : [];
+/**
+ * Reads `backup.json`. Earlier releases wrote only a part of the record, or no file: `record` is then null,
+ * and `number` is 0 if it is unknown.
+ */
+export function readRecord(folder: string): { number: number; record: BackupRecord | null } {
+  let number = 0;
+  try {
+    const fields: Record<string, unknown> = JSON.parse(readFileSync(recordPath(folder), "utf8"));
+    number = parseInteger(fields["number"]);
+    return { number, record: parseRecord(fields, number) };
+  } catch (error) {
+    if (!isError(error)) throw error;
+    return { number, record: null };
+  }
+}
+
+function parseRecord(fields: Record<string, unknown>, number: number): BackupRecord | null {
+  const { history } = fields;
+  if (typeof history !== "string") return null;
   return {
-    path: String(path),
-    ctimeMs: Number(ctimeMs),
-    czxid: readZxid(czxid),
-    mzxid: readZxid(mzxid),
-    pzxid: readZxid(pzxid),
+    number,
+    history,
+    continues: parseList(fields["continues"]).map(String),
+    probablyContinues: parseList(fields["probablyContinues"]).map(String),
+    nodeCount: parseInteger(fields["nodeCount"]),
+    isEmpty: fields["isEmpty"] === true,
+    isExact: fields["isExact"] === true,
+    bytes: parseInteger(fields["bytes"]),
+    zxid: parseLong(fields["zxid"]),
+    root: parseMark(fields["root"]),
+    marks: parseList(fields["marks"]).map(parseMark),
+    completeAfter: parseLong(fields["completeAfter"]),
+    sessions: parseList(fields["sessions"]).map(parseLong),
   };
 }
 
-function readZxid(value: unknown): bigint {
-  const zxid = parseHex(String(value));
-  if (zxid === null) throw new Error(`${String(value)} is no zxid`);
-  return zxid;
+function parseMark(value: unknown): Mark {
+  const [path, ctimeMs, czxid, mzxid, pzxid, mtimeMs, version, created] = parseList(value);
+  return {
+    path: String(path),
+    ctimeMs: Number(ctimeMs),
+    czxid: parseLong(czxid),
+    mzxid: parseLong(mzxid),
+    pzxid: parseLong(pzxid),
+    mtimeMs: Number(mtimeMs),
+    version: parseInteger(version),
+    created: parseInteger(created),
+  };
+}
+
+function parseList(value: unknown): unknown[] {
+  if (Array.isArray(value)) return value;
+  throw new Error(`${String(value)} is not a list`);
+}
+
+function parseInteger(value: unknown): number {
+  if (typeof value === "number" && Number.isSafeInteger(value)) return value;
+  throw new Error(`${String(value)} is not an integer`);
+}
+
+function parseLong(value: unknown): bigint {
+  const long = parseHex(String(value));
+  if (long === null) throw new Error(`${String(value)} is not a hexadecimal number`);
+  return long;
 }

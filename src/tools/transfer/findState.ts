@@ -1,21 +1,23 @@
 import { charsetHint } from "../../core/java/jvmCharset.ts";
-import { readdir, stat } from "node:fs/promises";
-import { basename, join, resolve } from "node:path";
-import { logZxid, snapshotZxid } from "../../core/storage/fileNames.ts";
-import type { StorageFolders } from "../../core/storage/findFiles.ts";
+import { stat } from "node:fs/promises";
+import { basename, dirname, resolve } from "node:path";
+import { formatHex } from "../../../protocol/longs.ts";
+import { logZxid } from "../../core/storage/fileNames.ts";
 import { ReadAhead } from "../../core/storage/readAhead.ts";
 import { nodeFileSystem } from "../../shell/disk/nodeFileSystem.ts";
 import { hasCode } from "../../core/storage/fileSystem.ts";
 import { wallMs } from "../../node/realTime.ts";
 import { ZabraError } from "../../core/zabraError.ts";
+import { shellWord } from "../../shell/shellWord.ts";
 import { fileError } from "../../shell/textFile.ts";
 import type { ConnectionForm } from "../connection/connectionForm.ts";
 import { askForSnapshot, isAdminAddress } from "./adminSnapshot.ts";
-import { backupTime, clockFault, listBackups, type NamedBackup } from "./backupNames.ts";
-import { isReplaced } from "./backupRecord.ts";
+import { backupTime } from "./backupNames.ts";
+import { readRecord } from "./backupRecord.ts";
+import { chooseBackup, findBackupFolders } from "./chooseBackup.ts";
 import { findTime } from "./findTime.ts";
 import { findObserverDirectory } from "./observerDirectory.ts";
-import { loadFolder } from "./loadFolder.ts";
+import { dataFolderIn, hasLogs, loadFolder, type LoadEvents } from "./loadFolder.ts";
 import { loadSnapshot, type StoredState } from "./storedState.ts";
 import { momentText, type Moment } from "./toolWords.ts";
 import { sayProgress } from "./progressLine.ts";
@@ -30,9 +32,13 @@ export interface StateSource {
   readonly form: ConnectionForm;
 }
 
-/** Loads a state. Nothing at its source changes. Rejects with a `ZabraError` if there is none. */
-export async function findState(source: StateSource): Promise<StoredState> {
-  const state = await load(source);
+/**
+ * Loads a state. Nothing at its source changes. Rejects with a `ZabraError` if there is none.
+ *
+ * @param doubt See `LoadEvents`. By default, it prints a warning.
+ */
+export async function findState(source: StateSource, doubt = warn): Promise<StoredState> {
+  const state = await load(source, { warn, doubt });
   if (!state.isExact)
     warn(
       `${source.place} was written while clients wrote, or is damaged: it has some of their last changes and misses others. Its digest does not match; ${charsetHint}`,
@@ -44,7 +50,8 @@ function warn(message: string): void {
   process.stderr.write(`${message}\n`);
 }
 
-async function load({ place, logs, until, form }: StateSource): Promise<StoredState> {
+async function load(source: StateSource, events: LoadEvents): Promise<StoredState> {
+  const { place, logs, until, form } = source;
   if (isAdminAddress(place)) {
     refuseMoment(place, until);
     refuseLogs(place, logs);
@@ -62,8 +69,21 @@ async function load({ place, logs, until, form }: StateSource): Promise<StoredSt
     refuseLogs(place, logs);
     return loadFile(place);
   }
-  const found = await foldersIn(place, logs, until);
-  return loadFolder(found.folders, found.until, warn);
+  const snapshots = await dataFolderIn(place);
+  if (snapshots !== null) return loadDirectory(source, snapshots, events);
+  if (logs !== undefined)
+    throw new ZabraError(`${place} is not a dataDir, so --logs ${logs} has no effect`, "omit --logs");
+  const choice = await chooseBackup(place, until, events);
+  const { folder } = choice.backup;
+  try {
+    const state = await loadFolder(await findBackupFolders(folder), choice.until, events);
+    if (choice.until === undefined) checkComplete(folder, state, events);
+    return state;
+  } catch (error) {
+    if (!(error instanceof ZabraError)) throw error;
+    const advice = `To use another backup, pass its path: zabra backup ${shellWord(place)} --list shows them`;
+    throw new ZabraError(error.message, advice, error.about);
+  }
 }
 
 /** Refuses logs for a state that is a snapshot alone. */
@@ -104,113 +124,40 @@ export async function loadFile(path: string, shown = path): Promise<StoredState>
   }
 }
 
-/** Folders with data, and up to which moment they are wanted. */
-interface FoundFolders {
-  readonly folders: StorageFolders;
-  readonly until: Moment | undefined;
-}
-
-/** Finds the folders with the data: below a dataDir or a backup, or the newest backup that will do. */
-async function foldersIn(
-  place: string,
-  logs: string | undefined,
-  until: Moment | undefined,
-): Promise<FoundFolders> {
-  const snapshots = await dataFolderIn(place);
+/** Loads a dataDir or a single backup, whose snapshots are in `snapshots`. */
+async function loadDirectory(
+  { place, logs, until }: StateSource,
+  snapshots: string,
+  events: LoadEvents,
+): Promise<StoredState> {
+  const folders = { snapshots, logs: logs === undefined ? snapshots : ((await dataFolderIn(logs)) ?? logs) };
+  const directory = basename(resolve(place)) === "version-2" ? dirname(resolve(place)) : place;
+  const takenMs = backupTime(basename(resolve(directory)));
   // A backup of an AdminServer is a snapshot alone.
-  const mayLackLogs = isBackup(place) || findObserverDirectory(place) !== null;
-  if (snapshots !== null && logs === undefined && !mayLackLogs && !(await hasLogs(snapshots)))
-    warn(
-      `${place} has snapshots alone. If it is the dataDir of a server with a dataLogDir, name that with --logs: the last ` +
-        "transactions are there",
+  const mayLackLogs =
+    logs === undefined
+      ? takenMs !== null || readRecord(directory).number > 0 || findObserverDirectory(place) !== null
+      : resolve(folders.logs) === resolve(snapshots);
+  if (!mayLackLogs && !(await hasLogs(folders.logs)))
+    events.doubt(
+      `${logs ?? place} has no transaction logs, so the last writes may be missing. If the server has a dataLogDir, ` +
+        `name that with --logs; otherwise pass --logs ${shellWord(place)}`,
     );
-  if (snapshots !== null) {
-    const logFolder = logs === undefined ? snapshots : ((await dataFolderIn(logs)) ?? logs);
-    return { folders: { snapshots, logs: logFolder }, until };
-  }
-  const backups = await listBackups(place);
-  const fault = clockFault(backups, wallMs());
-  if (until !== undefined && "timeMs" in until) return backupAt(place, backups, until.timeMs, fault);
-  const [newest] = backups;
-  if (newest === undefined) throw noBackup(`${place} has no data of a server, and no backup`);
-  warn(`taking ${newest.folder}${fault === null ? "" : `, which was made last; ${fault}`}`);
-  warnOfOthers(newest, backups);
-  return { folders: await foldersOf(newest), until };
+  const state = await loadFolder(folders, until, events);
+  if (until === undefined) checkComplete(directory, state, events);
+  // The name of a backup leaves out the milliseconds.
+  const endMs = takenMs === null ? wallMs() : takenMs + 1000;
+  if (until !== undefined && "timeMs" in until && until.timeMs > endMs)
+    if (!(await findTime(folders, until.timeMs)).isPassed)
+      events.doubt(`${momentText(until)} is later than the data in ${place}; omit --time to use all of it`);
+  return state;
 }
 
-/** Names the newest backup of another history: the user may mean that one. */
-function warnOfOthers({ record }: NamedBackup, backups: readonly NamedBackup[]): void {
-  if (record === null) return;
-  const other = backups.find((each) => each.record !== null && !isReplaced(each.record, record));
-  if (other === undefined) return;
-  warn(
-    `${other.folder} is of another ensemble, or from before this one started again without data; name it if you mean its znodes`,
-  );
-}
-
-async function foldersOf({ folder }: NamedBackup): Promise<StorageFolders> {
-  const found = (await dataFolderIn(folder)) ?? folder;
-  return { snapshots: found, logs: found };
-}
-
-/**
- * Finds the backup for a time. The logs of a later one lead there. Without such logs, the last backup before
- * that time is the nearest to it.
- *
- * @param fault Why the names of the backups do not tell their times, because a clock was wrong. The first one
- *   with a transaction after that time is then the right one. Null if the names are right.
- */
-async function backupAt(
-  place: string,
-  lastFirst: readonly NamedBackup[],
-  timeMs: number,
-  fault: string | null,
-): Promise<FoundFolders> {
-  if (fault !== null) warn(`${fault}; so the times of transactions count`);
-  // The name of a backup leaves out the milliseconds, so that of the same second may be later, too.
-  const later = lastFirst.filter((each) => each.timeMs >= timeMs).toReversed();
-  const sameSecond = lastFirst.filter((each) => each.timeMs < timeMs && timeMs - each.timeMs < 1000);
-  for (const backup of fault === null ? [...later, ...sameSecond] : lastFirst.toReversed()) {
-    const folders = await foldersOf(backup);
-    if (!(await hasLogs(folders.logs))) continue;
-    if (fault !== null && !(await findTime(folders, timeMs)).isPassed) continue;
-    warn(`taking ${backup.folder}`);
-    warnOfOthers(backup, lastFirst);
-    return { folders, until: { timeMs } };
-  }
-  return lastBefore(place, lastFirst, timeMs);
-}
-
-async function lastBefore(
-  place: string,
-  lastFirst: readonly NamedBackup[],
-  timeMs: number,
-): Promise<FoundFolders> {
-  const wanted = momentText({ timeMs });
-  const before = lastFirst.find((each) => each.timeMs <= timeMs);
-  if (before === undefined) throw noBackup(`${place} has no backup that leads to ${wanted}`);
-  warn(`no logs lead to ${wanted}; taking the last backup before, ${before.folder}`);
-  return { folders: await foldersOf(before), until: undefined };
-}
-
-function noBackup(message: string): ZabraError {
-  return new ZabraError(message, "", { code: "FAILED" });
-}
-
-function isBackup(place: string): boolean {
-  return backupTime(basename(resolve(place))) !== null;
-}
-
-/** Whether a folder has transaction logs. */
-export async function hasLogs(folder: string): Promise<boolean> {
-  return (await readdir(folder)).some((name) => logZxid(name) !== null);
-}
-
-/** Returns the folder with snapshots and logs: `version-2` below a dataDir, or the folder itself. */
-export async function dataFolderIn(place: string): Promise<string | null> {
-  const names = await readdir(place).catch((error: unknown) => {
-    throw notThere(place, error);
-  });
-  if (names.includes("version-2")) return join(place, "version-2");
-  return names.some((name) => snapshotZxid(name) !== null || logZxid(name) !== null) ? place : null;
+/** Detects a backup that has lost a file, or the end of a log, since it was taken. */
+function checkComplete(folder: string, { zxid }: StoredState, events: LoadEvents): void {
+  const { record } = readRecord(folder);
+  if (record !== null && zxid < record.zxid)
+    events.doubt(
+      `${folder} is incomplete: it was taken at ${formatHex(record.zxid)}, but its files only reach ${formatHex(zxid)}`,
+    );
 }

@@ -34,10 +34,12 @@ export async function readLines(file: string): Promise<Wanted<Tree>> {
   const wrong: string[] = [];
   const name = file === "-" ? "standard input" : file;
   let number = 0;
+  let isBlank = true;
   try {
     const source: AsyncIterable<Buffer> = file === "-" ? process.stdin : createReadStream(file);
     for await (const line of linesOf(unpackedPieces(name, source))) {
       number++;
+      isBlank &&= line.every((byte) => byte <= 0x20);
       if (number % 1000 === 0) sayProgress(`${name}: ${countText(number)} lines read`);
       try {
         found.add(textOf(line, number));
@@ -51,6 +53,11 @@ export async function readLines(file: string): Promise<Wanted<Tree>> {
     if (error instanceof ZabraError) throw error;
     throw fileError(`${name} cannot be read`, error);
   }
+  // An export has at least one line, so this is usually the output of a failed command.
+  if (isBlank)
+    throw new ZabraError(`${name} is empty, so nothing was imported`, "check the command that wrote it", {
+      code: "FAILED",
+    });
   const [first, ...others] = wrong;
   if (others.length > 0) for (const line of wrong) process.stderr.write(`${visibleText(line)}\n`);
   if (first !== undefined)

@@ -1,16 +1,49 @@
+import { readdir } from "node:fs/promises";
+import { join } from "node:path";
 import { formatHex } from "../../../protocol/longs.ts";
 import { logZxid, snapshotZxid } from "../../core/storage/fileNames.ts";
 import type { StorageFolders } from "../../core/storage/findFiles.ts";
 import { recover } from "../../core/storage/recovery.ts";
+import type { StartWarning } from "../../core/storage/storageInterfaces.ts";
 import { recordZxid } from "../../core/storage/zxidOrder.ts";
 import { ZabraError } from "../../core/zabraError.ts";
 import { gzipInflater } from "../../shell/disk/gzip.ts";
 import { nodeFileSystem } from "../../shell/disk/nodeFileSystem.ts";
+import { fileError } from "../../shell/textFile.ts";
 import { findTime } from "./findTime.ts";
 import { momentText, type Moment } from "./toolWords.ts";
 import { countText, sayProgress } from "./progressLine.ts";
 import { readOnlyDisk } from "./readOnlyDisk.ts";
 import { recordBytesMax, StateLoader, type StoredState } from "./storedState.ts";
+
+export interface LoadEvents {
+  /** Reports something that does not change the result. */
+  warn(message: string): void;
+  /** Reports that the result is probably not what the user wants. The message includes the fix. */
+  doubt(message: string): void;
+}
+
+/** For callers without a user to ask. */
+const failOnDoubt: LoadEvents = {
+  warn: () => undefined,
+  doubt(message) {
+    throw new ZabraError(message, "", { code: "FAILED" });
+  },
+};
+
+/** Whether a folder has transaction logs. */
+export async function hasLogs(folder: string): Promise<boolean> {
+  return (await readdir(folder)).some((name) => logZxid(name) !== null);
+}
+
+/** Returns the folder with snapshots and logs: `version-2` below a dataDir, or the folder itself. */
+export async function dataFolderIn(place: string): Promise<string | null> {
+  const names = await readdir(place).catch((error: unknown) => {
+    throw fileError(`${place} cannot be read`, error);
+  });
+  if (names.includes("version-2")) return join(place, "version-2");
+  return names.some((name) => snapshotZxid(name) !== null || logZxid(name) !== null) ? place : null;
+}
 
 /** Ends a replay at the moment that is wanted. */
 class MomentReached extends Error {}
@@ -25,16 +58,16 @@ class TooNew extends Error {}
 export async function loadFolder(
   folders: StorageFolders,
   until: Moment | undefined,
-  warn: (message: string) => void,
+  events = failOnDoubt,
 ): Promise<StoredState> {
   try {
-    if (until === undefined) return await loadUntil(folders, null, [], warn);
-    const zxid = "zxid" in until ? until.zxid : await zxidAt(folders, until.timeMs, warn);
+    if (until === undefined) return await loadUntil(folders, null, [], events);
+    const zxid = "zxid" in until ? until.zxid : await zxidAt(folders, until.timeMs, events);
     await checkReach(folders, until, zxid);
     // Snapshots of Apache may be newer than their names. An older one then leads to the moment.
     for (const tooNew: string[] = []; ;)
       try {
-        const state = await loadUntil(folders, zxid, tooNew, warn);
+        const state = await loadUntil(folders, zxid, tooNew, events);
         if (state.zxid < zxid)
           throw new ZabraError(
             `${folders.logs} reaches to ${formatHex(state.zxid)}, so the state at ${momentText(until)} is not known`,
@@ -62,7 +95,7 @@ async function loadUntil(
   folders: StorageFolders,
   until: bigint | null,
   tooNew: string[],
-  warn: (message: string) => void,
+  events: LoadEvents,
 ): Promise<StoredState> {
   const loader = until === null ? new StateLoader() : new LoaderUntil(until);
   const disk = readOnlyDisk(({ name }) => {
@@ -75,8 +108,11 @@ async function loadUntil(
     tooNew.push(snapshot);
     throw new TooNew();
   };
-  const events = {
-    warn,
+  const recoveryEvents = {
+    warn(message: string, about?: StartWarning) {
+      if (about?.code === "MISSING_DATA") events.doubt(message);
+      else events.warn(message);
+    },
     progress(message: string, loading = snapshot) {
       snapshot = loading;
       sayProgress(message);
@@ -89,7 +125,7 @@ async function loadUntil(
     dbAutocreate: false,
   };
   try {
-    await recover(disk, folders, options, loader, loader, events, gzipInflater);
+    await recover(disk, folders, options, loader, loader, recoveryEvents, gzipInflater);
   } catch (error) {
     if (!(error instanceof MomentReached)) throw error;
   }
@@ -119,13 +155,9 @@ class LoaderUntil extends StateLoader {
 }
 
 /** Returns the last zxid that belongs to the state at a time. */
-async function zxidAt(
-  folders: StorageFolders,
-  timeMs: number,
-  warn: (message: string) => void,
-): Promise<bigint> {
+async function zxidAt(folders: StorageFolders, timeMs: number, events: LoadEvents): Promise<bigint> {
   const { zxid, firstMs, doubt } = await findTime(folders, timeMs);
-  if (doubt !== null) warn(doubt);
+  if (doubt !== null) events.doubt(doubt);
   if (zxid !== null) return zxid;
   const reach = firstMs === Infinity ? "has no logs" : `reaches back to ${new Date(firstMs).toISOString()}`;
   throw new ZabraError(

@@ -15,6 +15,8 @@ import { countText, sayProgress } from "./progressLine.ts";
 /** All znodes of an ensemble at one moment. */
 export interface StoredState {
   readonly tree: Tree;
+  /** Timeouts by session ID. */
+  readonly sessions: ReadonlyMap<bigint, number>;
   /** The last transaction that it has. */
   readonly zxid: bigint;
   /** When it was changed last, by the clock of its leader, in ms since 1970. 0 if nobody has written. */
@@ -44,13 +46,16 @@ export class StateLoader extends TreeLoader {
   newestZxid = 0n;
   #changedZxid = 0n;
   #changedMs = 0;
+  readonly #sessions: ReadonlyMap<bigint, number>;
   readonly tree: Tree;
 
   constructor() {
     const tree = newTree();
+    const sessions = new Map<bigint, number>();
     // A digest that does not fit is counted. Its zxids would help nobody here.
-    super(tree, new Map(), true, recordBytesMax, () => undefined);
+    super(tree, sessions, true, recordBytesMax, () => undefined);
     this.tree = tree;
+    this.#sessions = sessions;
   }
 
   override reset(): void {
@@ -85,7 +90,13 @@ export class StateLoader extends TreeLoader {
   finish(): StoredState {
     this.sumLate();
     this.logsReplayed();
-    return { tree: this.tree, zxid: this.lastZxid, changedMs: this.#changedMs, isExact: this.fitsDigest };
+    return {
+      tree: this.tree,
+      sessions: this.#sessions,
+      zxid: this.lastZxid,
+      changedMs: this.#changedMs,
+      isExact: this.fitsDigest,
+    };
   }
 }
 

@@ -13,7 +13,7 @@ import { createServer, type Server } from "node:http";
 import type { AddressInfo } from "node:net";
 import { once } from "node:events";
 import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { basename, join } from "node:path";
 import { expect } from "chai";
 import { connect, type ZooKeeper } from "../../../src/client/node/nodeClient.ts";
 import { startServer, type StartedServer } from "../../../src/index.ts";
@@ -189,24 +189,57 @@ describe("zabra backup and zabra restore", function () {
     ]);
   });
 
-  it("keep backups from before a server began anew", async () => {
+  it("keep a lost history, list it as a candidate, and delete it only on request", async () => {
     await zk.create("/app", "before");
     const before = (await runTool("backup", backups, "--from", join(folder, "data"))).stdout.trim();
     const anew = await startServer({
       dataDir: join(folder, "anew"),
       config: { "admin.enableServer": false },
     });
-    const client = await connect(anew.connectString);
-    await client.create("/other");
-    await client.close();
-    const words = ["--from", join(folder, "anew"), "--keep", "1"];
-    expect((await runTool("backup", backups, ...words)).stderr).to.include(
-      `kept ${before}: of another ensemble`,
-    );
-    const taken = await runTool("backup", backups, ...words, "--quiet");
-    await anew.stop();
-    expect(taken).to.deep.equal({ code: 0, stdout: "", stderr: "" });
+    try {
+      const client = await connect(anew.connectString);
+      await client.create("/other");
+      await client.close();
+      const args = ["--from", join(folder, "anew"), "--keep", "1", "--quiet"];
+      expect((await runTool("backup", backups, ...args)).stderr)
+        .to.include(`kept ${before}: of another ensemble`)
+        .and.include("--delete-history");
+      expect(await runTool("backup", backups, ...args)).to.deep.equal({ code: 0, stdout: "", stderr: "" });
+    } finally {
+      await anew.stop();
+    }
     expect(readdirSync(backups)).to.have.length(2);
+    const { code, stderr } = await restore("--yes");
+    expect(code).to.equal(1);
+    expect(stderr).to.include("has backups of 2 histories");
+    expect(stderr).to.match(new RegExp(`${basename(before)}'?  taken \\S+Z, zxid 0x2, \\d znodes\n`));
+    const deleted = await runTool("backup", backups, "--delete-history", before, "--list");
+    expect(deleted.stdout, deleted.stderr).to.include("History 1 of 1").and.not.include(before);
+    const last = await runTool("backup", backups, "--delete-history", readdirSync(backups)[0]);
+    expect([last.code, readdirSync(backups).length]).to.deep.equal([1, 1]);
+  });
+
+  it("reject an empty source unless --force is given", async () => {
+    await runTool("backup", backups, "--from", admin, ...login);
+    await zk.create("/app", "precious");
+    const { code, stderr } = await restore("--yes");
+    expect([code, await text("/app")]).to.deep.equal([1, "precious"]);
+    expect(stderr).to.include("is empty").and.include("--force");
+    const imported = await runTool("import", "-", "--yes", "--server", server.connectString);
+    expect([imported.code, imported.stderr.includes("standard input is empty")]).to.deep.equal([1, true]);
+    expect((await restore("--yes", "--force")).code).to.equal(0);
+    expect(await zk.exists("/app")).to.equal(null);
+  });
+
+  it("fail with --yes if the time is out of range or the path is ephemeral", async () => {
+    await zk.create("/app", "before");
+    await zk.create("/lock", "", { mode: "ephemeral" });
+    await runTool("backup", backups, "--from", admin, ...login);
+    await zk.set("/app", "after");
+    const late = await restore("--yes", "--time", "2200-01-01");
+    expect([late.code, await text("/app")]).to.deep.equal([1, "after"]);
+    expect(late.stderr).to.include("is later than the newest backup");
+    expect((await restore("--yes", "--path", "/lock")).stderr).to.include("has no persistent znode /lock");
   });
 
   it("let others read a backup only if its folder does", async function () {

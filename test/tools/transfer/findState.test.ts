@@ -12,8 +12,8 @@ describe("a time in a folder of backups", () => {
   let place = "";
   const noon = Date.parse("2030-05-01T12:00:00Z");
   const hourMs = 3_600_000;
-  const at = (timeMs: number) =>
-    findState({ place, logs: undefined, until: { timeMs }, form: emptyForm() }).then(
+  const at = (timeMs: number, parent = place) =>
+    findState({ place: parent, logs: undefined, until: { timeMs }, form: emptyForm() }).then(
       ({ zxid }) => zxid,
       (error: Error) => error.message,
     );
@@ -42,8 +42,9 @@ describe("a time in a folder of backups", () => {
   it("is found in the logs of a backup that was taken within the same second", async () => {
     // The log has 0x5c at 53 ms and 0x5d at 223 ms of this second.
     const secondMs = 1_795_384_999_000;
-    await cp(data, join(place, backupName(secondMs)), { recursive: true });
-    expect(await at(secondMs + 100)).to.equal(0x5cn);
+    const parent = join(place, "with-logs");
+    await cp(data, join(parent, backupName(secondMs)), { recursive: true });
+    expect(await at(secondMs + 100, parent)).to.equal(0x5cn);
   });
 
   it("is read from an AdminServer only by an address with http", async () => {

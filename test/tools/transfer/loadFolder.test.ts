@@ -7,11 +7,7 @@ import { goldenDiskPath } from "../../support/goldenDisk.ts";
 describe("the state at a moment", () => {
   const folder = goldenDiskPath("fuzzy/data/version-2");
   const load = (zxid?: bigint) =>
-    loadFolder(
-      { snapshots: folder, logs: folder },
-      zxid === undefined ? undefined : { zxid },
-      () => undefined,
-    );
+    loadFolder({ snapshots: folder, logs: folder }, zxid === undefined ? undefined : { zxid });
 
   it("is exact, even if the snapshot has later transactions than its name says", async () => {
     const newest = await load();

@@ -11,9 +11,22 @@ fi
 if [ "$0" = backup ]; then
   exec zabra backup "/backups/$SERVICE" --from "$web://$HOST:8080" --gzip --keep "$KEEP" "$@"
 fi
+# Paths in the log are then the values that BACKUP and DELETE_HISTORY take.
+cd /backups
+if [ -n "${DELETE_HISTORY:-}" ]; then
+  if [ -n "${BACKUP:-}" ]; then
+    echo "nothing was changed: set either BACKUP or DELETE_HISTORY, not both" >&2
+    exit 2
+  fi
+  history=./${DELETE_HISTORY#/backups/}
+  exec zabra backup "$(dirname "$history")" --delete-history "$history"
+fi
 if [ -z "${BACKUP:-}" ]; then
-  echo "nothing is restored: set BACKUP to one of these, and ZNODE if only a part is to come back"
-  cd /backups && exec ls -d -- */*/
+  for release in *; do
+    if [ -d "$release" ] && [ "$release" != lost+found ]; then zabra backup "$release" --list || true; fi
+  done
+  echo "nothing was restored: set BACKUP to one of the backups above, and ZNODE to restore only a subtree" >&2
+  exit 1
 fi
 if [ -n "${HAS_LOGINS:-}" ]; then
   # Servers may turn away clients without SASL. start.sh gives them this user.
@@ -21,4 +34,5 @@ if [ -n "${HAS_LOGINS:-}" ]; then
     org.apache.zookeeper.server.auth.DigestLoginModule "$(sha256sum </super/password | cut -c-64)" >/conf/jaas.conf
   set -- "$@" -Djava.security.auth.login.config=/conf/jaas.conf
 fi
-exec zabra restore "/backups/$BACKUP" --path "${ZNODE:-/}" --server "$HOST:$port" --yes "$@"
+if [ "${FORCE:-}" = true ]; then set -- "$@" --force; fi
+exec zabra restore "./${BACKUP#/backups/}" --path "${ZNODE:-/}" --server "$HOST:$port" --yes "$@"

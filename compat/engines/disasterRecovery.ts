@@ -1,0 +1,171 @@
+import assert from "node:assert/strict";
+import { check } from "../ensemble/checks.ts";
+import { blocksOf } from "../manual/commands.ts";
+import { chart, password } from "./chartSamples.ts";
+import type { Ensemble } from "./kubernetesEnsemble.ts";
+import { apply, call } from "./kubernetesTools.ts";
+import { eventually } from "./programs.ts";
+
+/* The chart's backup and restore jobs, and the commands of docs/disaster-recovery.md, with running pods. */
+
+const keep = 1;
+const timeoutMs = 240_000;
+const values = {
+  resources: { requests: { cpu: "10m" } },
+  logins: { secret: "users" },
+  backup: { claim: "backups", schedule: "@every 20s", keep },
+};
+
+function install({ namespace }: Ensemble): Promise<string> {
+  const args = ["install", "zookeeper", chart, "--namespace", namespace, "--values=-"];
+  return call("helm", args, JSON.stringify(values));
+}
+
+/** Runs the block of the manual that contains `marker`, in the ensemble's namespace. */
+function runManual({ namespace }: Ensemble, marker: string, backup = ""): Promise<string> {
+  const block = blocksOf("docs/disaster-recovery.md", "sh").find((text) => text.includes(marker));
+  assert.ok(block !== undefined, `the manual has no block with ${marker}`);
+  const prelude = 'namespace=$0 backup=$1; kubectl() { command kubectl --namespace "$namespace" "$@"; }';
+  return call("bash", ["-eo", "pipefail", "-c", `${prelude}\n${block}`, namespace, backup]);
+}
+
+/** Runs a Job from one of the CronJobs, which must complete, and returns its log. */
+async function runJob(
+  ensemble: Ensemble,
+  kind: "backup" | "restore",
+  name: string,
+  ...variables: readonly string[]
+): Promise<string> {
+  const args = ["create", "job", name, `--from=cronjob/zookeeper-${kind}`, "--dry-run=client", "-oyaml"];
+  let job = await ensemble.kubectl(...args);
+  if (variables.length > 0)
+    job = await call("kubectl", ["set", "env", "--local", "-f-", "-oyaml", ...variables], job);
+  await call("kubectl", ["--namespace", ensemble.namespace, "create", "-f-"], job);
+  const finished = "--for=jsonpath={.status.conditions[0].status}=True";
+  await ensemble.kubectl("wait", `job/${name}`, finished, `--timeout=${timeoutMs}ms`);
+  const log = await ensemble.kubectl("logs", `job/${name}`);
+  assert.equal(await ensemble.kubectl("get", "job", name, "--output=jsonpath={.status.succeeded}"), "1", log);
+  return log;
+}
+
+/** Backs up znodes that only their owner may read, overwrites them, and restores first one, then all. */
+export async function checkBackupAndRestore(ensemble: Ensemble, name: string): Promise<void> {
+  const paths = [`/${name}-one`, `/${name}-two`];
+  const owner = { ...ensemble.options, auth: [{ scheme: "digest", auth: "owner:secret" }] };
+  const asOwner: Ensemble["ask"] = (use) => ensemble.ask(use, undefined, owner);
+  const read = (): Promise<string[]> =>
+    asOwner(async (zk) => {
+      await zk.sync();
+      return Promise.all(paths.map(async (path) => Buffer.from((await zk.get(path)).data ?? []).toString()));
+    });
+  await asOwner((zk) => Promise.all(paths.map((path) => zk.create(path, "saved", { acl: "creator" }))));
+  const log = await runJob(ensemble, "backup", `${name}-backup`);
+  const [, backup] = /^\/backups\/(zookeeper\/\S+)$/m.exec(log) ?? assert.fail(log);
+  await asOwner((zk) => Promise.all(paths.map((path) => zk.set(path, "overwritten"))));
+  await runJob(ensemble, "restore", `${name}-part`, `BACKUP=${backup}`, `ZNODE=${paths[0]}`);
+  assert.deepEqual(await read(), ["saved", "overwritten"]);
+  await asOwner((zk) => zk.delete(paths[0]));
+  await runJob(ensemble, "restore", `${name}-all`, "BACKUP=zookeeper");
+  assert.deepEqual(await read(), ["saved", "saved"]);
+}
+
+/** Waits until the schedule has started and completed `count` more backups. */
+async function waitForScheduledBackups(ensemble: Ensemble, count: number): Promise<void> {
+  const template = String.raw`{range .items[*]}{.metadata.name} {.metadata.creationTimestamp} {.status.succeeded}{"\n"}{end}`;
+  const startMs = Date.now();
+  const completed = new Set<string>();
+  await eventually(async () => {
+    for (const line of (await ensemble.kubectl("get", "jobs", `--output=jsonpath=${template}`)).split("\n")) {
+      const [, name, created] = /^(zookeeper-backup-\d+) (\S+) 1$/.exec(line) ?? [];
+      if (Date.parse(created) > startMs) completed.add(name);
+    }
+    assert.ok(completed.size >= count, `the schedule completed ${completed.size} of ${count} backups`);
+  }, timeoutMs);
+}
+
+/** Returns the backups of each history in the output of the list job. */
+function parseHistories(log: string): { backup: string; isEmpty: boolean }[][] {
+  return log
+    .split(/^History .*$/m)
+    .slice(1)
+    .map((text) =>
+      Array.from(text.matchAll(/^ {2}(\S+) .* znodes(, EMPTY)?$/gm), ([, backup, empty]) => ({
+        backup,
+        isEmpty: empty !== undefined,
+      })),
+    );
+}
+
+function readOrders(ensemble: Ensemble, ordinal: number): Promise<Record<string, string>> {
+  return ensemble.ask(async (zk) => {
+    await zk.sync();
+    const read = async (name: string): Promise<[string, string]> => [
+      name,
+      Buffer.from((await zk.get(`/orders/${name}`)).data ?? []).toString(),
+    ];
+    return Object.fromEntries(await Promise.all((await zk.children("/orders")).map(read)));
+  }, ordinal);
+}
+
+/** Loses all volumes and recovers, while the backup schedule keeps running. */
+export async function checkDisasterRecovery(ensemble: Ensemble): Promise<void> {
+  const { namespace } = ensemble;
+  const orders = Object.fromEntries(Array.from({ length: 300 }, (_, i) => [`order-${i}`, `amount ${i}`]));
+  let lost = "";
+  ensemble.options = { sasl: { username: "app", password } };
+  await check("the schedule backs up acknowledged writes", async () => {
+    const spec = { accessModes: ["ReadWriteOnce"], resources: { requests: { storage: "1Gi" } } };
+    await apply(
+      {
+        apiVersion: "v1",
+        kind: "Secret",
+        metadata: { name: "users", namespace },
+        stringData: { app: password },
+      },
+      { apiVersion: "v1", kind: "PersistentVolumeClaim", metadata: { name: "backups", namespace }, spec },
+    );
+    await install(ensemble);
+    await ensemble.settled(3);
+    await ensemble.ask(async (zk) => {
+      await zk.create("/orders");
+      for (const [name, data] of Object.entries(orders))
+        await zk.create(`/orders/${name}`, data, { acl: "creator" });
+    });
+    await waitForScheduledBackups(ensemble, 1);
+  });
+  await check("after a total loss, retention keeps the lost history", async () => {
+    const servers = "--selector=app.kubernetes.io/component=server";
+    await ensemble.kubectl("scale", "statefulset/zookeeper", "--replicas=0");
+    await ensemble.kubectl("delete", "pvc", servers);
+    await ensemble.kubectl("scale", "statefulset/zookeeper", "--replicas=3");
+    await ensemble.settled(3);
+    assert.equal(await ensemble.ask((zk) => zk.exists("/orders")), null);
+    await waitForScheduledBackups(ensemble, keep + 1);
+    const log = await runManual(ensemble, "list-backups");
+    const [current, previous, ...more] = parseHistories(log);
+    // A running backup may not have deleted its predecessor yet.
+    assert.ok(current.length <= keep + 1 && current.every(({ isEmpty }) => isEmpty), log);
+    assert.ok(previous?.[0].isEmpty === false && more.length === 0, log);
+    lost = previous[0].backup;
+  });
+  await check("the restore job fails and lists the candidates if the choice is ambiguous", async () => {
+    const log = await runManual(ensemble, "job/restore", "zookeeper");
+    assert.match(log, /^restore +Fail/m);
+    assert.ok(log.includes(`  ${lost}  taken `), log);
+  });
+  await check("the manual's commands restore every acknowledged write", async () => {
+    assert.match(await runManual(ensemble, "job/restore", lost), /^restore +(Complete|SuccessCriteriaMet)/m);
+    for (const ordinal of [0, 1, 2]) assert.deepEqual(await readOrders(ensemble, ordinal), orders);
+  });
+  await check(
+    "the lost history is deleted on request, and helm uninstall keeps the other backups",
+    async () => {
+      await runManual(ensemble, "DELETE_HISTORY", lost);
+      await call("helm", ["uninstall", "zookeeper", "--namespace", namespace, "--wait"]);
+      await install(ensemble);
+      const log = await runManual(ensemble, "list-backups");
+      const [current, ...more] = parseHistories(log);
+      assert.ok(!current[0].isEmpty && more.length === 0 && !log.includes(lost), log);
+    },
+  );
+}

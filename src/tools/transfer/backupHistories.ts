@@ -1,0 +1,155 @@
+import { createHash } from "node:crypto";
+import { basename } from "node:path";
+import { formatHex } from "../../../protocol/longs.ts";
+import { errorText } from "../../core/thrown.ts";
+import { shellWord } from "../../shell/shellWord.ts";
+import type { NamedBackup } from "./backupNames.ts";
+import { measureFiles, type BackupRecord } from "./backupRecord.ts";
+import { findEvidence, isEmptyTree, takeFingerprint } from "./fingerprint.ts";
+import { dataFolderIn, loadFolder } from "./loadFolder.ts";
+import { countText, sayProgress } from "./progressLine.ts";
+import type { StoredState } from "./storedState.ts";
+
+export interface RecordedBackup extends NamedBackup {
+  readonly record: BackupRecord;
+}
+
+/** Backups of which each continues the one before it, newest first. It has at least one. */
+export type History = readonly RecordedBackup[];
+
+/** The backups of a directory, newest first. */
+export interface Catalog {
+  readonly backups: readonly RecordedBackup[];
+  readonly unreadable: readonly { readonly folder: string; readonly reason: string }[];
+}
+
+/**
+ * Groups backups into histories. The history of the newest backup comes first.
+ *
+ * @param certainty `probable` also trusts the root's counters. That is not enough to delete a backup.
+ */
+export function groupHistories(
+  lastFirst: readonly RecordedBackup[],
+  certainty: "certain" | "probable",
+): History[] {
+  const groups: { ids: Set<string>; backups: RecordedBackup[] }[] = [];
+  for (const backup of lastFirst) {
+    const { history, continues, probablyContinues } = backup.record;
+    let group = groups.find(({ ids }) => ids.has(history));
+    if (group === undefined) {
+      // Only the newest backup's list counts: a backup inherits it unless it merely follows an empty tree.
+      group = {
+        ids: new Set([history, ...(certainty === "probable" ? probablyContinues : [])]),
+        backups: [],
+      };
+      groups.push(group);
+    }
+    group.backups.push(backup);
+    for (const id of continues) group.ids.add(id);
+  }
+  return groups.map(({ backups }) => backups);
+}
+
+export function hasData(history: History): boolean {
+  return history.some(({ record }) => !record.isEmpty);
+}
+
+/** A loaded backup that needs a record. */
+export interface LoadedBackup {
+  readonly state: StoredState;
+  /** The state has every transaction up to this one. */
+  readonly sureZxid: bigint;
+  /** The directory with its snapshots and logs. */
+  readonly data: string;
+  readonly number: number;
+  /** Makes the ID of a new history unique. */
+  readonly name: string;
+}
+
+/** Creates the record of a backup, and finds out which of the histories of the older backups it continues. */
+export async function createRecord(
+  { state, sureZxid, data, number, name }: LoadedBackup,
+  older: readonly RecordedBackup[],
+): Promise<BackupRecord> {
+  const fingerprint = takeFingerprint(state, sureZxid);
+  const isEmpty = isEmptyTree(state.tree);
+  let history: string | undefined;
+  const continues: string[] = [];
+  const probable: string[] = [];
+  for (const group of groupHistories(older, "certain")) {
+    const [newest] = group;
+    const ids = group.map(({ record }) => record.history);
+    const evidence = await findEvidence(newest.record, state, data);
+    // After a rollback, both branches share old znodes, and new writes erase the contradictions over time.
+    // So only the most recent history that matches is accepted on shared znodes alone.
+    if (evidence === "lastWrite" || (evidence === "shared" && history === undefined)) {
+      if (hasData(group)) history ??= newest.record.history;
+      continues.push(...ids);
+      probable.push(...newest.record.probablyContinues);
+    } else if (evidence === "counters" && newest === older[0])
+      probable.push(...ids, ...newest.record.probablyContinues);
+    // A history without data has nothing to lose. Usually it is the beginning of this one.
+    if (!hasData(group)) continues.push(...ids);
+  }
+  // Empty backups in a row share an ID, which keeps `continues` short.
+  if (isEmpty) history ??= continues.at(0);
+  // The ID must be reproducible, because the record of an earlier release's backup may not be writable.
+  const seed = [name, number, sureZxid, fingerprint.marks.at(0)?.ctimeMs].join(" ");
+  history ??= createHash("sha256").update(seed).digest("hex").slice(0, 16);
+  const existing = new Set(older.map(({ record }) => record.history));
+  const keepExisting = (ids: string[]): string[] =>
+    [...new Set(ids)].filter((id) => id !== history && existing.has(id));
+  return {
+    number,
+    history,
+    continues: keepExisting(continues),
+    probablyContinues: keepExisting(probable),
+    nodeCount: state.tree.nodeCount,
+    isEmpty,
+    isExact: state.isExact,
+    bytes: await measureFiles(data),
+    ...fingerprint,
+  };
+}
+
+/**
+ * Gives every backup a record. Backups of earlier releases lack one, and are loaded one at a time.
+ *
+ * @param onCreated Can store a new record, so that the backup does not have to be loaded again.
+ */
+export async function readCatalog(
+  lastFirst: readonly NamedBackup[],
+  onCreated?: (folder: string, record: BackupRecord) => Promise<void>,
+): Promise<Catalog> {
+  const backups: RecordedBackup[] = [];
+  const unreadable: { folder: string; reason: string }[] = [];
+  for (const backup of lastFirst.toReversed()) {
+    const { folder, number } = backup;
+    let { record } = backup;
+    if (record === null) {
+      sayProgress(`reading ${folder}`);
+      try {
+        const data = (await dataFolderIn(folder)) ?? folder;
+        const state = await loadFolder({ snapshots: data, logs: data }, undefined);
+        record = await createRecord(
+          { state, sureZxid: state.zxid, data, number, name: basename(folder) },
+          backups,
+        );
+      } catch (error) {
+        unreadable.unshift({ folder, reason: errorText(error) });
+        continue;
+      }
+      await onCreated?.(folder, record);
+    }
+    backups.unshift({ ...backup, record });
+  }
+  return { backups, unreadable };
+}
+
+/** Returns one line about a backup. It begins with the argument that selects the backup. */
+export function describeBackup({ folder, timeMs, record }: RecordedBackup, options = ""): string {
+  const { zxid, nodeCount, isEmpty, isExact } = record;
+  const time = new Date(timeMs).toISOString().replace(".000", "");
+  const notes = `${isEmpty ? ", EMPTY" : ""}${isExact ? "" : ", digest mismatch"}`;
+  return `${shellWord(folder)}${options}  taken ${time}, zxid ${formatHex(zxid)}, ${countText(nodeCount)} znodes${notes}`;
+}

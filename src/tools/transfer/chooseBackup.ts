@@ -1,0 +1,106 @@
+import type { StorageFolders } from "../../core/storage/findFiles.ts";
+import { ZabraError } from "../../core/zabraError.ts";
+import { wallMs } from "../../node/realTime.ts";
+import { shellWord } from "../../shell/shellWord.ts";
+import { describeBackup, groupHistories, readCatalog, type History } from "./backupHistories.ts";
+import { clockFault, listBackups, type NamedBackup } from "./backupNames.ts";
+import { findTime } from "./findTime.ts";
+import { dataFolderIn, hasLogs, type LoadEvents } from "./loadFolder.ts";
+import { momentText, type Moment } from "./toolWords.ts";
+
+/** A backup, and how far to replay its logs. */
+export interface Choice<Backup = NamedBackup> {
+  readonly backup: Backup;
+  readonly until: Moment | undefined;
+}
+
+/**
+ * Chooses the newest backup of a directory, or the one for a point in time. Rejects with a `ZabraError` that
+ * lists the candidates if the backups belong to more than one history.
+ */
+export async function chooseBackup(
+  parent: string,
+  until: Moment | undefined,
+  events: LoadEvents,
+): Promise<Choice> {
+  const all = await listBackups(parent);
+  if (all.length === 0) throw failure(`${parent} has no data of a server, and no backup`);
+  if (all.length > 1) await rejectAmbiguity(parent, all, until, events);
+  const choice = await chooseInHistory(all, until);
+  if (choice === null)
+    throw failure(
+      `${parent} has no backup that leads to ${momentText(until ?? { zxid: 0n })}`,
+      `choose a later time; zabra backup ${shellWord(parent)} --list shows the backups`,
+    );
+  const { folder } = choice.backup;
+  const fault = clockFault(all, wallMs());
+  if (fault !== null) events.warn(`${fault}; backups count in the order in which they were taken`);
+  if (until === undefined || choice.until !== undefined) events.warn(`taking ${folder}`);
+  else if (choice.backup !== all[0])
+    events.warn(`no logs lead to ${momentText(until)}; taking the last backup before, ${folder}`);
+  else
+    events.doubt(
+      `${momentText(until)} is later than the newest backup, ${folder}, which lacks the writes in between; omit --time to use it`,
+    );
+  return choice;
+}
+
+async function rejectAmbiguity(
+  parent: string,
+  all: readonly NamedBackup[],
+  until: Moment | undefined,
+  events: LoadEvents,
+): Promise<void> {
+  const { backups, unreadable } = await readCatalog(all);
+  for (const { folder, reason } of unreadable) events.warn(`${folder} is unreadable: ${reason}`);
+  const histories = groupHistories(backups, "probable");
+  if (histories.length <= 1) return;
+  const lines = await Promise.all(histories.map((history) => describeCandidate(history, until)));
+  // Error messages are printed on one line.
+  events.warn(["The candidates, one for each history, newest first:", ...lines].join("\n"));
+  throw failure(
+    `${parent} has backups of ${histories.length} histories, as after a data loss or a rollback, so the newest backup may be the wrong one`,
+    `pass one of the candidates above instead of ${shellWord(parent)}; zabra backup ${shellWord(parent)} --list shows all backups`,
+  );
+}
+
+async function describeCandidate(history: History, until: Moment | undefined): Promise<string> {
+  const choice = await chooseInHistory(history, until);
+  if (choice === null) return `  ${describeBackup(history[0])} (this history begins after that time)`;
+  const moment = choice.until;
+  const option = moment === undefined ? "" : ` --${"zxid" in moment ? "zxid" : "time"} ${momentText(moment)}`;
+  return `  ${describeBackup(choice.backup, option)}`;
+}
+
+/**
+ * The logs of a later backup lead to a time. Without such logs, the last backup before that time is the
+ * nearest to it. Returns null if there is neither.
+ */
+async function chooseInHistory<Backup extends NamedBackup>(
+  lastFirst: readonly Backup[],
+  until: Moment | undefined,
+): Promise<Choice<Backup> | null> {
+  if (until === undefined || "zxid" in until) return { backup: lastFirst[0], until };
+  const { timeMs } = until;
+  // If a clock was wrong, the first backup with a transaction after that time is the right one.
+  const areNamesRight = clockFault(lastFirst, wallMs()) === null;
+  // The name of a backup leaves out the milliseconds, so that of the same second may be later, too.
+  const later = lastFirst.filter((each) => each.timeMs >= timeMs).toReversed();
+  const sameSecond = lastFirst.filter((each) => each.timeMs < timeMs && timeMs - each.timeMs < 1000);
+  for (const backup of areNamesRight ? [...later, ...sameSecond] : lastFirst.toReversed()) {
+    const folders = await findBackupFolders(backup.folder);
+    if (!(await hasLogs(folders.logs))) continue;
+    if (areNamesRight || (await findTime(folders, timeMs)).isPassed) return { backup, until };
+  }
+  const before = lastFirst.find((each) => each.timeMs <= timeMs);
+  return before === undefined ? null : { backup: before, until: undefined };
+}
+
+export async function findBackupFolders(folder: string): Promise<StorageFolders> {
+  const found = (await dataFolderIn(folder)) ?? folder;
+  return { snapshots: found, logs: found };
+}
+
+function failure(reason: string, advice = ""): ZabraError {
+  return new ZabraError(reason, advice, { code: "FAILED" });
+}

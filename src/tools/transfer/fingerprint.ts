@@ -1,0 +1,194 @@
+import { counterOf, epochOf } from "../../../protocol/longs.ts";
+import { isCount, isOwn, quotaRoot } from "../../core/changes/ownPaths.ts";
+import { childrenOf, pathsAbove } from "../../core/changes/znodeWalk.ts";
+import { recordZxid } from "../../core/storage/zxidOrder.ts";
+import { noNode, type NodeRef } from "../../core/tree/nodeRef.ts";
+import type { Tree } from "../../core/tree/tree.ts";
+import { readInt64, StatOffset } from "../../core/znode/statLayout.ts";
+import { logsIn, scanLog } from "./scanLog.ts";
+import { recordBytesMax, timeAt, type StoredState } from "./storedState.ts";
+
+/** The stat of one sampled znode. */
+export interface Mark {
+  readonly path: string;
+  readonly czxid: bigint;
+  readonly ctimeMs: number;
+  readonly mzxid: bigint;
+  readonly mtimeMs: number;
+  readonly pzxid: bigint;
+  readonly version: number;
+  /** The number of children that were ever created. */
+  readonly created: number;
+}
+
+/** Enough of a state to decide, without loading it again, whether a later state continues it. */
+export interface Fingerprint {
+  /** The state has every transaction up to this one. A fuzzy snapshot also has some later ones. */
+  readonly zxid: bigint;
+  readonly root: Mark;
+  /** The top-level znodes, one of which survives if any znode does, and the most recently changed znodes. */
+  readonly marks: readonly Mark[];
+  /** Every znode that changed after this zxid is in `marks`. */
+  readonly completeAfter: bigint;
+  readonly sessions: readonly bigint[];
+}
+
+/**
+ * The evidence that a state continues an earlier one, strongest first. Every level but `none` also requires
+ * that nothing contradicts it.
+ *
+ * - `lastWrite`: the state or its log contains the last write of the earlier state.
+ * - `shared`: both have a znode with the same czxid and ctime, or the same session.
+ * - `counters`: they share nothing, but the root's child counter shows that users deleted all earlier znodes.
+ */
+export type Evidence = "lastWrite" | "shared" | "counters" | "none";
+
+const topLevelMax = 200;
+const recentMax = 100;
+const sessionsMax = 20;
+
+/** Yields the znodes that clients have created, parents first. */
+function* clientZnodes(tree: Tree): Generator<[path: string, ref: NodeRef], undefined> {
+  const pending = ["/"];
+  for (let path = pending.pop(); path !== undefined; path = pending.pop()) {
+    const ref = tree.find(path);
+    if (ref === noNode || isOwn(path) || isCount(path)) continue;
+    if (path !== "/" && path !== "/zookeeper" && path !== quotaRoot) yield [path, ref];
+    if (tree.childCount(ref) > 0) for (const child of childPaths(tree, path)) pending.push(child);
+  }
+}
+
+function childPaths(tree: Tree, path: string): string[] {
+  return childrenOf(tree, tree.find(path)).map((name) => `${path === "/" ? "" : path}/${name}`);
+}
+
+/** Whether a tree has no persistent znode that a client created. */
+export function isEmptyTree(tree: Tree): boolean {
+  for (const [, ref] of clientZnodes(tree)) if (tree.ownerKind(ref) !== "normal") return false;
+  return true;
+}
+
+function readMark(tree: Tree, path: string, ref = tree.find(path)): Mark {
+  const stats = tree.statBlock(ref);
+  const at = tree.statAt(ref);
+  return {
+    path,
+    czxid: stats.long(at + StatOffset.czxid),
+    ctimeMs: Number(stats.long(at + StatOffset.ctime)),
+    mzxid: tree.mzxid(ref),
+    mtimeMs: Number(stats.long(at + StatOffset.mtime)),
+    pzxid: tree.pzxid(ref),
+    version: stats.int(at + StatOffset.version),
+    created: stats.int(at + StatOffset.cversion),
+  };
+}
+
+function lastChange({ mzxid, pzxid }: Pick<Mark, "mzxid" | "pzxid">): bigint {
+  return mzxid > pzxid ? mzxid : pzxid;
+}
+
+export function takeFingerprint({ tree, sessions }: StoredState, zxid: bigint): Fingerprint {
+  const topLevel = childPaths(tree, "/").filter((path) => path !== "/zookeeper");
+  const step = Math.ceil(topLevel.length / topLevelMax);
+  const paths = new Set(topLevel.toSorted().filter((_, index) => index % step === 0));
+  const recent: { path: string; changed: bigint }[] = [];
+  let completeAfter = 0n;
+  const trim = (): void => {
+    recent.sort((one, other) => Number(other.changed - one.changed));
+    completeAfter = recent.splice(recentMax).at(0)?.changed ?? completeAfter;
+  };
+  for (const [path, ref] of clientZnodes(tree)) {
+    const changed = lastChange({ mzxid: tree.mzxid(ref), pzxid: tree.pzxid(ref) });
+    if (changed > completeAfter && recent.push({ path, changed }) > 2 * recentMax) trim();
+  }
+  trim();
+  for (const { path } of recent) paths.add(path);
+  return {
+    zxid,
+    root: readMark(tree, "/"),
+    marks: [...paths].map((path) => readMark(tree, path)),
+    completeAfter,
+    sessions: [...sessions.keys()].slice(0, sessionsMax),
+  };
+}
+
+/**
+ * Looks for evidence that `state` continues the state of `earlier`. A higher zxid is no evidence, because every
+ * ensemble counts from the start. Timestamps are only compared for equality, so a wrong clock does no harm.
+ *
+ * @param logDirectory Holds the transaction logs of `state`, if it has any.
+ */
+export async function findEvidence(
+  earlier: Fingerprint,
+  state: StoredState,
+  logDirectory: string,
+): Promise<Evidence> {
+  const { tree } = state;
+  const { root, marks, zxid } = earlier;
+  // The first zxid of an epoch is no transaction, so a copy of the logs does not reach it.
+  if (state.zxid < zxid && counterOf(zxid) !== 0) return "none";
+  if (![root, ...marks].every((mark) => canFollow(mark, zxid, tree))) return "none";
+  if (hasUnknownChange(earlier, tree)) return "none";
+  const survivors = marks.filter(
+    ({ path, czxid }) => tree.find(path) !== noNode && readMark(tree, path).czxid === czxid,
+  );
+  const lastWrite = marks.toSorted((one, other) => Number(other.mzxid - one.mzxid)).at(0);
+  if (lastWrite !== undefined) {
+    if (survivors.some(({ path }) => tree.mzxid(tree.find(path)) === lastWrite.mzxid)) return "lastWrite";
+    const loggedMs = await findLoggedTime(logDirectory, lastWrite.mzxid);
+    if (loggedMs !== null) return loggedMs === lastWrite.mtimeMs ? "lastWrite" : "none";
+  }
+  if (survivors.length > 0 || earlier.sessions.some((id) => state.sessions.has(id))) return "shared";
+  const isSameEpoch = epochOf(state.zxid) === epochOf(zxid);
+  return isSameEpoch && countMissingChildren(root, tree) === 0 ? "counters" : "none";
+}
+
+/** Whether transactions after `zxid` can have turned a sampled znode into what the tree has at its path. */
+function canFollow(mark: Mark, zxid: bigint, tree: Tree): boolean {
+  if (tree.find(mark.path) === noNode) {
+    const ancestor = pathsAbove(mark.path).findLast((path) => tree.find(path) !== noNode) ?? "/";
+    return tree.pzxid(tree.find(ancestor)) > zxid;
+  }
+  const now = readMark(tree, mark.path);
+  if (now.czxid !== mark.czxid) return now.czxid > zxid;
+  // Counters wrap around at 32 bits.
+  const isDataValid =
+    now.mzxid === mark.mzxid
+      ? now.mtimeMs === mark.mtimeMs
+      : now.mzxid > zxid && ((now.version - mark.version) | 0) > 0;
+  const areChildrenValid =
+    now.pzxid === mark.pzxid || (now.pzxid > zxid && countMissingChildren(mark, tree) >= 0);
+  return now.ctimeMs === mark.ctimeMs && isDataValid && areChildrenValid;
+}
+
+/**
+ * Counts the children that were created after the mark and deleted again. The result is negative if the znode
+ * has more new children than its counter allows.
+ */
+function countMissingChildren({ path, pzxid, created }: Mark, tree: Tree): number {
+  const added = childPaths(tree, path).filter((child) => readMark(tree, child).czxid > pzxid);
+  return ((readMark(tree, path).created - created) | 0) - added.length;
+}
+
+/** Whether the tree has a change that the earlier state would have sampled if it had had it. */
+function hasUnknownChange({ marks, completeAfter, zxid }: Fingerprint, tree: Tree): boolean {
+  const sampled = new Set(marks.map(({ path }) => path));
+  const isInRange = (changed: bigint): boolean => changed > completeAfter && changed <= zxid;
+  for (const [path, ref] of clientZnodes(tree)) {
+    const czxid = tree.statBlock(ref).long(tree.statAt(ref) + StatOffset.czxid);
+    if ((isInRange(czxid) || isInRange(tree.mzxid(ref))) && !sampled.has(path)) return true;
+  }
+  return false;
+}
+
+/** Returns the timestamp of a transaction, or null if the logs do not contain it. */
+async function findLoggedTime(directory: string, zxid: bigint): Promise<number | null> {
+  const log = (await logsIn(directory)).findLast((each) => each.zxid <= zxid);
+  let timeMs: number | null = null;
+  if (log !== undefined)
+    await scanLog(log.path, recordBytesMax, (bytes, start, end) => {
+      if (end - start >= timeAt + 8 && recordZxid(bytes, start, end) === zxid)
+        timeMs ??= Number(readInt64(bytes, start + timeAt));
+    });
+  return timeMs;
+}
