@@ -67,7 +67,7 @@ export async function serve(typed: ServeCommand, loadServer: () => Promise<Serve
     if (!(error instanceof ZabraError)) throw error;
     const { printedNotices } = await import("./printConfig.ts");
     process.stderr.write(
-      `${printedNotices(error.notices ?? [])}zabra: ${error.message}${compare === undefined ? doctorAdvice(command) : ""}\n`,
+      `${printedNotices(error.notices ?? [])}zabra: ${error.message}${compare === undefined ? await adviceFor(error, doctorAdvice(command)) : ""}\n`,
     );
     return error.exitCode;
   }
@@ -77,6 +77,12 @@ export async function serve(typed: ServeCommand, loadServer: () => Promise<Serve
   }
   if (checkConfig === true || printConfig === true) return ExitCode.EXECUTION_FINISHED;
   return runUntilClosed(loaded, log, loadServer, doctorAdvice(command, loaded.config.disk.dataDir));
+}
+
+/** Returns the text that follows a startup error. A Kubernetes pod needs other commands than `usual`. */
+async function adviceFor(error: unknown, usual: string): Promise<string> {
+  if (!process.env["ZABRA_STATEFULSET"]) return usual;
+  return (await import("../scaling/podAdvice.ts")).startupAdviceForPod(error, process.env) ?? usual;
 }
 
 /** Prints the warnings that a start would log. Throws the ZabraError that it would end with. */
@@ -154,7 +160,7 @@ async function runUntilClosed(
   } catch (error) {
     // A ZabraError explains itself. Only an unexpected error needs its stack trace.
     const fields = error instanceof ZabraError ? { code: error.code } : { err: error };
-    log.fatal(fields, `the server could not start: ${errorText(error)}${advice}`);
+    log.fatal(fields, `the server could not start: ${errorText(error)}${await adviceFor(error, advice)}`);
     return exitCodeOf(error, ExitCode.UNEXPECTED_ERROR);
   } finally {
     signals.forget();

@@ -78,7 +78,9 @@ export function findLargest(folder: string, byFiles = false): string {
   top = realpathSync(top);
   const { dev } = statSync(top);
   while (dirname(top) !== top && statSync(dirname(top)).dev === dev) top = dirname(top);
-  return `sudo du -xh${byFiles ? " --inodes" : ""} ${shellWord(top)} | sort -h | tail`;
+  // The image has no sudo.
+  const sudo = process.env["ZABRA_STATEFULSET"] ? "" : "sudo ";
+  return `${sudo}du -xh${byFiles ? " --inodes" : ""} ${shellWord(top)} | sort -h | tail`;
 }
 
 /** Measures the space that files of a kind use. Files with holes use less than their length. */

@@ -19,6 +19,8 @@ const dataCodes: readonly ProblemCode[] = [
 export function startupAdviceForPod(error: unknown, env: Environment): string | null {
   const pod = findOwnPod(env);
   if (pod === null) return null;
+  // Such an error already ends with its own commands.
+  if (error instanceof ZabraError && error.advice.includes("kubectl ")) return "";
   const { commands, sid } = pod;
   const code = error instanceof ZabraError ? error.code : "FAILED";
   if (code === "REFUSED") return `. In this pod, ${commands.settingsHint}`;

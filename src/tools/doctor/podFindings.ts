@@ -51,7 +51,7 @@ function adaptAdvice({ kind, weight, cause }: Finding, next: string, pod: Pod): 
     return isRunning ? commands.exec(sid, command) : commands.execInCopy(sid, command);
   };
   if (/^(zabra purge|cd|mv|mkdir|chmod) /.test(next)) return inShell(next);
-  if (kind === "volume") return next.replace(/sudo (du .*)/, (_, du: string) => inShell(du));
+  if (kind === "volume") return next.replace(/du -xh.*/, inShell);
   if (kind === "owner")
     return `set fsGroup and runAsUser in the pod's security context, and then run: ${commands.restart([sid])}`;
   if (kind === "configuration")

@@ -28,7 +28,7 @@ describe("advice in a pod", () => {
     expect(adapt("volume", "zabra purge /data -n 3", "")).to.equal(
       "kubectl -n prod exec zoo-2 -- sh -c 'zabra purge /data -n 3'",
     );
-    expect(adapt("volume", "see: sudo du -xh /data | tail", "")).to.equal(
+    expect(adapt("volume", "see: du -xh /data | tail", "")).to.equal(
       "see: kubectl -n prod exec zoo-2 -- sh -c 'du -xh /data | tail'",
     );
     expect(adapt("digest", `here: ${place.digestCommand}`, "")).to.include("exec zoo-2 -- wget -qO- http:");
