@@ -76,7 +76,7 @@ export class PodCommands implements OperatorSteps {
   /** Says where a setting is changed. An edit of zoo.cfg would be lost with the pod. */
   get settingsHint(): string {
     return this.#env["ZABRA_SCALE_COMMAND"]
-      ? "zoo.cfg is generated, so change settings in the chart's value config and run helm upgrade"
+      ? "zoo.cfg is generated, so change settings in the chart's values (config, tls or logins) and run helm upgrade"
       : `zoo.cfg is generated, so change settings in ZOO_CFG_EXTRA: ${this.#kubectl} edit statefulset/${this.#set}`;
   }
 

@@ -49,7 +49,7 @@ describe("advice in a pod", () => {
     expect(adapt("member", "correct its lines server.N", "")).to.match(/kubectl -n prod delete pod zoo-2$/);
     expect(adapt("configuration", "remove it", "")).to.include("ZOO_CFG_EXTRA");
     expect(adapt("configuration", "remove it", "", { ZABRA_SCALE_COMMAND: "helm" })).to.include(
-      "value config",
+      "chart's values",
     );
   });
 
