@@ -1,10 +1,11 @@
 import type { QuorumServer } from "../../core/quorum/quorumServer.ts";
 import { clearTimeout, setTimeout } from "../../node/realTime.ts";
 import type { MemberRegistry } from "../quorum/memberLookup.ts";
+import { sidMax } from "./troubleNote.ts";
 
 /** The queries of the Kubernetes API server that the registry needs. Each may reject or hang. */
 export interface PodSource {
-  replicas(): Promise<number>;
+  replicas(members: readonly bigint[]): Promise<number>;
   /** Returns the IP addresses of a server's pod, or none if it has none or `host` is not its DNS name. */
   podAddresses(sid: bigint, host: string): Promise<readonly string[]>;
 }
@@ -14,7 +15,6 @@ const waitMsMax = 500;
 /** How long a response or an error is reused. This limits the load on the API server. */
 const responseTtlMs = 200;
 const errorTtlMs = 10_000;
-const sidMax = 255;
 
 /**
  * Resolves the members' host names through the API server. A pod gets a new address at every start, and
@@ -35,7 +35,7 @@ export class PodRegistry implements MemberRegistry {
 
   listHosts(): Promise<readonly string[]> {
     return this.#query("", async () => {
-      const length = Math.min(await this.#source.replicas(), sidMax);
+      const length = Math.min(await this.#source.replicas([]), sidMax);
       return Array.from({ length }, (_, ordinal) => this.#hostOf(BigInt(ordinal + 1)));
     });
   }

@@ -48,6 +48,17 @@ export class StatefulSet implements SizeSource {
     return pod === null || field(pod, "metadata", "deletionTimestamp") !== undefined;
   }
 
+  async podAddresses(sid: bigint, host: string): Promise<readonly string[]> {
+    const pod = await this.#get("api/v1", `pods/${this.#set}-${sid - 1n}`);
+    const [hostname, subdomain] = host.split(".");
+    if (field(pod, "spec", "hostname") !== hostname || field(pod, "spec", "subdomain") !== subdomain)
+      return [];
+    // The address of a terminated pod may already belong to another pod.
+    if (["Succeeded", "Failed"].includes(String(field(pod, "status", "phase")))) return [];
+    const addresses = field(pod, "status", "podIPs");
+    return Array.isArray(addresses) ? addresses.map((each) => String(field(each, "ip"))) : [];
+  }
+
   /** A claim has the name of its template, a word without hyphen, followed by that of its pod. */
   async highestWithVolume(): Promise<number> {
     const claims = field(await this.#get("api/v1", "persistentvolumeclaims"), "items");
