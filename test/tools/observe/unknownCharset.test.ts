@@ -1,5 +1,6 @@
 import { setImmediate } from "node:timers/promises";
 import { expect } from "chai";
+import { OpCode } from "../../../protocol/opcodes.ts";
 import { steadyMs } from "../../../src/node/realTime.ts";
 import type { GuestServer } from "../../../src/shell/quorum/guest.ts";
 import { Comparison } from "../../../src/tools/observe/comparison.ts";
@@ -25,7 +26,9 @@ describe("leader digests that keep differing although no differing znode is foun
         failed: () => expect.fail(),
       },
     );
-    for (const zxid of [1n, 2n]) comparison.digests.applied(zxid, 7n, () => false, steadyMs() - 60_000);
+    const op = { type: OpCode.setData, record: { path: "/a", data: null, version: 1 } };
+    for (const [i, gap] of [0n, 7n, 7n].entries())
+      comparison.digests.applied(BigInt(i), op, gap, () => false, steadyMs() - 60_000);
     for (let i = 0; i < 2; i++) {
       comparison.tick();
       await setImmediate();
