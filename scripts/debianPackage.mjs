@@ -1,5 +1,5 @@
 // Makes the package for Debian and Ubuntu of the single file, the scripts of dist/bin and docs/deploy/debian.
-import { execFileSync } from "node:child_process";
+import { execFileSync, spawnSync } from "node:child_process";
 import {
   cpSync,
   mkdirSync,
@@ -12,6 +12,7 @@ import {
 } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
+import { Refusal } from "./binaryNode.mjs";
 
 /** Debian's names of Node's platforms. */
 export const architectures = { "linux-x64": "amd64", "linux-arm64": "arm64" };
@@ -26,8 +27,64 @@ function changed(file, changes) {
   return text;
 }
 
+/** Returns the Maintainer field for the person who builds the release. */
+export function findMaintainer(root, env = process.env) {
+  const readGitConfig = (key) =>
+    spawnSync("git", ["config", key], { cwd: root, env, encoding: "utf8" }).stdout?.trim();
+  // Debian's tools also accept DEBEMAIL="Name <address>".
+  const [, nameInEmail, address = env.DEBEMAIL] = /^(.*)<(.*)>$/.exec(env.DEBEMAIL ?? "") ?? [];
+  const name = env.DEBFULLNAME?.trim() || nameInEmail?.trim() || readGitConfig("user.name");
+  const email = address?.trim() || readGitConfig("user.email");
+  const advice = "set DEBFULLNAME and DEBEMAIL, or user.name and user.email in git's configuration";
+  if (!name || !email)
+    throw new Refusal(`the maintainer has no ${name ? "email address" : "name"}; ${advice}`);
+  const maintainer = `${name} <${email}>`;
+  if (!/^[^<>\p{Cc}]+ <[^<>@\s]+@[^<>@\s]+>$/u.test(maintainer))
+    throw new Refusal(`the maintainer ${JSON.stringify(maintainer)} is not "Name <user@host>"; ${advice}`);
+  return maintainer;
+}
+
+/** For dpkg, 1.0.0~rc.1 comes before 1.0.0, and 1.0.0-rc.1 after it. */
+const toDebianVersion = (version) => version.replaceAll("-", "~");
+
+/** Returns the files of node_modules that koffi loads on glibc, without its sources and other binaries. */
+function listKoffiFiles(platform) {
+  const loader = ["package.json", "index.cjs", "src/koffi/index.cjs", "src/koffi/src/static.cjs"];
+  const native = ["package.json", "index.js", `${platform.replace("-", "_")}/koffi.node`];
+  return [
+    ...loader.map((file) => `koffi/${file}`),
+    ...native.map((file) => `@koromix/koffi-${platform}/${file}`),
+  ];
+}
+
+/** Writes the manual page, changelog and license information. `place` prepares a path in the package. */
+function writeDocumentation(place, { root, version, maintainer, nodeLicence }) {
+  const read = (...path) => readFileSync(join(...path), "utf8");
+  const compress = (path, input) => writeFileSync(place(path), execFileSync("gzip", ["-9n"], { input }));
+  const source = join(root, "docs", "deploy", "debian");
+  const doc = "usr/share/doc/zabra";
+  cpSync(join(source, "copyright"), place(`${doc}/copyright`));
+  cpSync(join(source, "lintian-overrides"), place("usr/share/lintian/overrides/zabra"));
+  compress("usr/share/man/man1/zabra.1.gz", read(source, "zabra.1"));
+  compress(`${doc}/NEWS.gz`, read(root, "CHANGELOG.md"));
+  const date = new Date().toUTCString().replace("GMT", "+0000");
+  const changelog = [
+    `zabra (${toDebianVersion(version)}) unstable; urgency=medium`,
+    `  * Zabra ${version}. See NEWS.gz for the changes.`,
+    ` -- ${maintainer}  ${date}\n`,
+  ];
+  compress(`${doc}/changelog.gz`, changelog.join("\n\n"));
+  const notices = [
+    read(root, "dist", "licences.txt"),
+    `koffi\n\n${read(root, "node_modules", "koffi", "LICENSE.txt")}`,
+    read(nodeLicence),
+  ];
+  compress(`${doc}/third-party-notices.gz`, notices.join("\n---\n\n"));
+}
+
 /** Writes the files that the package installs. */
-function fill(folder, { root, platform, program, nodeLicence }) {
+function fill(folder, parts) {
+  const { root, platform, program } = parts;
   const deploy = join(root, "docs", "deploy");
   const own = "usr/lib/zabra";
   const place = (path) => {
@@ -42,10 +99,10 @@ function fill(folder, { root, platform, program, nodeLicence }) {
   for (const name of readdirSync(join(root, "dist", "bin")).filter((file) => file.endsWith(".sh")))
     cpSync(join(root, "dist", "bin", name), place(`${own}/${name}`));
   for (const name of ["zkServer.sh", "zkCli.sh", "zkCleanup.sh"])
-    symlinkSync(`/${own}/${name}`, place(`usr/share/zookeeper/bin/${name}`));
+    symlinkSync(`../../../lib/zabra/${name}`, place(`usr/share/zookeeper/bin/${name}`));
   // Kerberos needs it beside the single file.
-  for (const name of ["koffi", `@koromix/koffi-${platform}`])
-    cpSync(join(root, "node_modules", name), place(`${own}/node_modules/${name}`), { recursive: true });
+  for (const file of listKoffiFiles(platform))
+    writeFileSync(place(`${own}/node_modules/${file}`), readFileSync(join(root, "node_modules", file)));
 
   const logback = changed(join(deploy, "logback.xml"), [
     [/^<!--.*?-->\n/s, ""],
@@ -55,23 +112,20 @@ function fill(folder, { root, platform, program, nodeLicence }) {
   const unit = changed(join(deploy, "zookeeper.service"), [
     [
       /^(#.*\n)+/,
-      "# The configuration is /etc/zookeeper/conf/zoo.cfg, and variables stand in /etc/default/zookeeper.\n",
+      "# The configuration is /etc/zookeeper/conf/zoo.cfg, and variables are in /etc/default/zookeeper.\n",
     ],
     [/^ExecStart=.*/m, `ExecStart=/${own}/service start`],
     [/zabra status \S+/, `/${own}/service status`],
     [/^#.*\nEnvironmentFile=.*\n/m, ""],
   ]);
   writeFileSync(place("lib/systemd/system/zookeeper.service"), unit);
-  const licences = [join(root, "LICENSE"), join(root, "dist", "licences.txt"), nodeLicence];
-  const texts = licences.map((file) => readFileSync(file, "utf8"));
-  writeFileSync(place("usr/share/doc/zabra/copyright"), texts.join("\n---\n\n"));
+  writeDocumentation(place, parts);
 }
 
 /** Writes the package into the folder `target`, and returns the name of its file. */
 export function makeDebianPackage(target, parts) {
-  const { root, version, platform } = parts;
-  // For dpkg, 1.0.0~rc.1 comes before 1.0.0, and 1.0.0-rc.1 after it.
-  const fields = `Version: ${version.replace("-", "~")}\nArchitecture: ${architectures[platform]}`;
+  const { root, version, platform, maintainer } = parts;
+  const fields = `Version: ${toDebianVersion(version)}\nArchitecture: ${architectures[platform]}\nMaintainer: ${maintainer}`;
   const name = `zabra_${version}_${architectures[platform]}.deb`;
   const folder = mkdtempSync(join(tmpdir(), "zabra-deb-"));
   const inFolder = (script) => execFileSync("sh", ["-ec", script], { cwd: folder, encoding: "utf8" });
@@ -80,9 +134,11 @@ export function makeDebianPackage(target, parts) {
     const kibibytes = Number.parseInt(inFolder("du -sk ."));
     const sums = inFolder("find * -type f -exec md5sum {} +");
     const source = join(root, "docs", "deploy", "debian");
-    for (const file of ["preinst", "postinst", "prerm", "postrm", "triggers"])
+    for (const file of ["preinst", "postinst", "prerm", "postrm"])
       cpSync(join(source, file), join(folder, "DEBIAN", file));
-    const control = changed(join(source, "control"), [[/\n/, `\n${fields}\nInstalled-Size: ${kibibytes}\n`]]);
+    const control = changed(join(source, "control"), [
+      [/\n/, () => `\n${fields}\nInstalled-Size: ${kibibytes}\n`],
+    ]);
     writeFileSync(join(folder, "DEBIAN", "control"), control);
     writeFileSync(join(folder, "DEBIAN", "md5sums"), sums);
     inFolder("chmod -R u+w,go=rX .");

@@ -15,7 +15,7 @@ import {
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { fetchNode, here, Refusal } from "./binaryNode.mjs";
-import { architectures, makeDebianPackage } from "./debianPackage.mjs";
+import { architectures, findMaintainer, makeDebianPackage } from "./debianPackage.mjs";
 import { bundledComponents, imageComponents, nodeComponent, npmComponent, sbomOf } from "./sbom.mjs";
 
 const root = join(dirname(fileURLToPath(import.meta.url)), "..");
@@ -88,8 +88,9 @@ const parts = {
     const native = ["koffi", `@koromix/koffi-${here}`];
     const missing = native.find((name) => !existsSync(join(root, "node_modules", name)));
     if (missing !== undefined) throw new Refusal(`there is no ${missing}; type npm ci --include=optional`);
+    const maintainer = findMaintainer(root);
     const { holds, ...files } = singleFile();
-    const name = makeDebianPackage(target, { root, version, platform: here, ...files });
+    const name = makeDebianPackage(target, { root, version, platform: here, maintainer, ...files });
     return [
       { name, holds: [...holds, ...native.map((one) => npmComponent(manifestOf("node_modules", one)))] },
     ];

@@ -1,6 +1,9 @@
 // The Debian package under a real systemd: on a clean Debian, and over Debian's zookeeperd with data.
 //
-//   npx tsx compat/engines/debianPackage.ts [FILE.deb]     without a file, `npm run release` makes one
+//   npx tsx compat/engines/debianPackage.ts [FILE.deb [EARLIER.deb]]
+//
+// Without FILE.deb, `npm run release` makes one. Without EARLIER.deb, the upgrade starts from FILE.deb with the
+// maintainer scripts of the last release.
 import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
 import { cpSync, mkdtempSync, readdirSync } from "node:fs";
@@ -8,13 +11,15 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { root } from "../deploy/image.ts";
 import { check, end } from "../ensemble/checks.ts";
+import { runAllOrders } from "./debianOrders.ts";
 import { debianWithApache, debianWithSystemd, Machine } from "./machine.ts";
 import { eventually, run, skipFor, whyNotWith } from "./programs.ts";
 
-skipFor(whyNotWith("debootstrap", "systemd-nspawn", "dpkg-deb", "unshare", "nsenter", "setpriv", "pgrep"));
+skipFor(whyNotWith("debootstrap", "systemd-nspawn", "lintian", "unshare", "nsenter", "setpriv", "pgrep"));
 
 async function released(): Promise<string> {
-  await run(["npm", "run", "release", "--", "deb"], { cwd: root });
+  const env = { DEBFULLNAME: "Test Build", DEBEMAIL: "test@zabra.test", ...process.env };
+  await run(["npm", "run", "release", "--", "deb"], { cwd: root, env });
   const release = join(root, "dist", "release");
   return join(release, readdirSync(release).filter((name) => name.endsWith(".deb"))[0]);
 }
@@ -27,8 +32,66 @@ await machine.boot().catch(async (error: unknown) => {
   skipFor(String(error).replaceAll("\n", " "));
 });
 const deb = process.argv[2] ?? (await released());
-cpSync(deb, join(machine.root, "root", "zabra.deb"));
 
+/** Builds a variant of the package. `change` is a script that runs in its unpacked files. */
+async function repack(name: string, change: string): Promise<string> {
+  const script = `dpkg-deb -R "$0" "$1"; (cd "$1"; ${change}); dpkg-deb -Znone -b "$1"; rm -r "$1"`;
+  await run(["sh", "-ec", script, deb, join(folder, name)], { env: { ...process.env, ROOT: root } });
+  return join(folder, `${name}.deb`);
+}
+
+const withoutServer = "rm usr/lib/zabra/zabra";
+const variants = {
+  "zabra.deb": deb,
+  // Installs quickly, for checks that start no server.
+  "light.deb": await repack("light", withoutServer),
+  // Fails to unpack, because it has a file of another package.
+  "broken.deb": await repack("broken", `${withoutServer}; touch usr/bin/dpkg`),
+  "earlier.deb":
+    process.argv[3] ??
+    (await repack(
+      "earlier",
+      `for name in preinst postinst prerm postrm triggers; do
+        git -C "$ROOT" show 0f735c3f:docs/deploy/debian/$name >DEBIAN/$name
+      done`,
+    )),
+};
+
+function copyPackages(): void {
+  for (const [name, file] of Object.entries(variants)) cpSync(file, join(machine.root, "root", name));
+}
+
+/** Replaces the machine with a new one on which zookeeperd runs. */
+async function bootWithApache(name: string): Promise<void> {
+  await machine.halt();
+  machine = await Machine.of(await debianWithApache(), join(folder, name));
+  copyPackages();
+  await machine.boot();
+}
+
+/** Lists every path with its owner, mode and target, and the checksums of configuration and dpkg's records. */
+async function describeSystem(): Promise<string[]> {
+  const listing = await machine.type(`find /etc /usr /var /opt /srv /home -xdev -printf '%p %M %u:%g %l\\n'
+    find /etc /var/lib/dpkg /var/lib/systemd/deb-* -type f -exec md5sum {} +`);
+  // Logs, caches and backup copies of the system's own tools.
+  const volatile =
+    /\/var\/(cache|tmp|lib\/apt|log\/(apt|journal|dpkg|alternatives|faillog|lastlog))|\/var\/lib\/dpkg\/(status|.*-old)|\/etc\/(passwd|group|g?shadow|sub[ug]id)-/;
+  return listing.split("\n").filter((line) => !volatile.test(line));
+}
+
+/** Runs commands, and expects the system to be the same afterwards. */
+async function expectNoTrace(commands: string): Promise<void> {
+  const before = new Set(await describeSystem());
+  await machine.type(commands);
+  const after = await describeSystem();
+  const added = after.filter((line) => !before.delete(line));
+  assert.deepEqual({ added, removed: [...before] }, { added: [], removed: [] });
+}
+
+const forbidStarts =
+  "printf '#!/bin/sh\\nexit 101\\n' >/usr/sbin/policy-rc.d; chmod +x /usr/sbin/policy-rc.d";
+const allowStarts = "rm /usr/sbin/policy-rc.d";
+const abortInstall = "if dpkg -i broken.deb; then exit 1; fi";
 const install = "apt-get install --yes ./zabra.deb";
 const zkCli = "/usr/share/zookeeper/bin/zkCli.sh";
 
@@ -42,6 +105,24 @@ async function reboot(): Promise<void> {
   await machine.halt();
   await machine.boot();
 }
+
+copyPackages();
+
+await check("lintian reports no error and no warning", async () => {
+  await run(["lintian", "--fail-on", "error,warning", deb]);
+});
+
+await check("an aborted installation leaves no trace", () => expectNoTrace(abortInstall));
+
+await check("policy-rc.d prevents the start, and a purge then leaves no trace", () =>
+  expectNoTrace(`${forbidStarts}; ${install}; test "$(systemctl is-active zookeeper)" = inactive
+    apt-get purge --yes zabra; ${allowStarts}`),
+);
+
+await check("a masked service stays masked", () =>
+  expectNoTrace(`systemctl mask zookeeper; dpkg -i light.deb; dpkg -P zabra
+    test -L /etc/systemd/system/zookeeper.service; systemctl unmask zookeeper`),
+);
 
 await check(
   "a clean Debian gets a server that starts with the machine, and has a name in the journal",
@@ -109,10 +190,7 @@ await check("the single file finds what Kerberos needs", async () => {
   );
 });
 
-await machine.halt();
-machine = await Machine.of(await debianWithApache(), join(folder, "apache"));
-cpSync(deb, join(machine.root, "root", "zabra.deb"));
-await machine.boot();
+await bootWithApache("apache");
 
 /** Only the user super of JAVA_OPTS may read /old. */
 const readOld = `printf 'addauth digest super:secret\\nget /old\\n' | ${zkCli} | grep -o 'of-.*'`;
@@ -171,6 +249,14 @@ await check("Apache's server goes on with what Zabra has written, and Zabra agai
   await expectTakenOver();
 });
 
+await check("removing zookeeper keeps the selected configuration for a rollback", async () => {
+  await machine.type("apt-get remove --yes zookeeper; systemctl restart zookeeper");
+  await expectTakenOver();
+  await machine.type("apt-get install --yes zookeeperd");
+  await eventually(() => expect(`${readOld}; ${server}`, /^of-Apache$/m, /^zookeeper +\S*java /m));
+  await machine.type(install);
+});
+
 await check("a purge of Debian's packages takes nothing, also after an upgrade of them", async () => {
   await machine.type(`apt-get install --yes --reinstall zookeeper
     apt-get purge --yes --autoremove zookeeperd zookeeper
@@ -179,10 +265,7 @@ await check("a purge of Debian's packages takes nothing, also after an upgrade o
   await expectTakenOver();
 });
 
-await machine.halt();
-machine = await Machine.of(await debianWithApache(), join(folder, "untouched"));
-cpSync(deb, join(machine.root, "root", "zabra.deb"));
-await machine.boot();
+await bootWithApache("untouched");
 
 await check(
   "with the configuration as Debian ships it, one command may install Zabra and purge both",
@@ -197,6 +280,90 @@ await check(
     );
   },
 );
+
+await bootWithApache("upgrade");
+
+const printScripts = "md5sum /var/lib/dpkg/info/zookeeper.p*";
+const debianScripts = await machine.type(printScripts);
+/** Prints what no removal of Debian's packages may change. */
+const printProtected = `id zookeeper; cd /etc/zookeeper/conf; cat zoo.cfg environment /etc/default/zookeeper
+  cat /var/lib/zookeeper/myid; ls /var/lib/zookeeper/mark /var/log/zookeeper/mark`;
+
+async function expectProtected(commands: string): Promise<void> {
+  const before = await machine.type(printProtected);
+  await machine.type(commands);
+  assert.equal(await machine.type(printProtected), before);
+}
+
+await check("a takeover, a purge and a rollback leave no trace", async () => {
+  await machine.type(`systemctl stop zookeeper; ${forbidStarts}; touch /var/{lib,log}/zookeeper/mark`);
+  await expectNoTrace(`${install}; apt-get purge --yes zabra; apt-get install --yes zookeeperd`);
+});
+
+await check("an aborted takeover leaves no trace", () => expectNoTrace(abortInstall));
+
+await check("an aborted upgrade from the last release leaves no trace", async () => {
+  await machine.type("dpkg -i earlier.deb; apt-get install --yes --reinstall zookeeper");
+  assert.notEqual(await machine.type(printScripts), debianScripts);
+  await expectNoTrace(abortInstall);
+});
+
+await check("an upgrade from the last release restores Debian's scripts", async () => {
+  await expectProtected(`${allowStarts}; dpkg -i zabra.deb; ${zkCli} ls /`);
+  assert.equal(await machine.type(printScripts), debianScripts);
+  assert.equal(await machine.type("find /etc -name '*.apache'; dpkg-divert --list '/etc/*'"), "");
+  await expectNoTrace(`${abortInstall}; systemctl is-active zookeeper`);
+});
+
+await check("a simulated or rejected purge changes nothing", async () => {
+  await machine.type(`${forbidStarts}; apt-get install --yes zookeeperd; systemctl stop zookeeper`);
+  await expectNoTrace(`dpkg --no-act -P zookeeperd zookeeper; if dpkg -P zookeeper; then exit 1; fi
+    mkdir -p /tmp/other/var/lib/dpkg; dpkg --root /tmp/other -P zookeeperd zookeeper`);
+});
+
+await check("the data is protected after Zabra is removed, also on a file system of its own", async () => {
+  await machine.type("cp -a /var/lib/zookeeper /srv/disk; mount --bind /srv/disk /var/lib/zookeeper");
+  await expectProtected("apt-get purge --yes zookeeperd zookeeper");
+  await machine.type("umount /var/lib/zookeeper; apt-get install --yes zookeeperd");
+});
+
+await check(
+  "the data is protected in a chroot without systemd and /proc, also behind a symlink",
+  async () => {
+    await machine.type("rm -r /var/lib/zookeeper; ln -s /srv/disk /var/lib/zookeeper");
+    await expectProtected(`unshare --mount sh -ec 'mount -t tmpfs none /run; mount -t tmpfs none /proc
+    dpkg -i light.deb; dpkg -P zookeeperd zookeeper'`);
+    await machine.type(
+      "rm /var/lib/zookeeper; mv /srv/disk /var/lib/zookeeper; apt-get install --yes zookeeperd",
+    );
+  },
+);
+
+await check(
+  "the data is protected from an autoremove, and if Zabra is purged in the same command",
+  async () => {
+    await expectProtected("dpkg -i light.deb; apt-get purge --yes zabra zookeeperd zookeeper");
+    await machine.type("apt-get install --yes zookeeperd; apt-mark auto zookeeper; dpkg -i light.deb");
+    await expectProtected("apt-get autoremove --purge --yes; test ! -e /usr/bin/zooinspector");
+  },
+);
+
+await bootWithApache("orders");
+
+await check("every order of install, remove and purge works, and keeps the data", async () => {
+  await machine.type(`systemctl stop zookeeper; ${forbidStarts}`);
+  await runAllOrders(machine);
+});
+
+await check("zookeeperd continues with the data and ID of a server that began as Zabra", async () => {
+  await machine.type(`dpkg -P zabra zookeeperd zookeeper; ${allowStarts}
+    rm -rf /etc/zookeeper /etc/default/zookeeper /var/lib/zookeeper
+    ${install}; ${zkCli} create /first of-Zabra; echo 7 >/var/lib/zookeeper/myid
+    apt-get install --yes zookeeperd; dpkg -P zabra; systemctl restart zookeeper`);
+  await eventually(() =>
+    expect(`${zkCli} get /first; ${server}; cat /var/lib/zookeeper/myid`, /^of-Zabra$/m, /java /, /^7$/m),
+  );
+});
 
 await machine.halt();
 end(folder);

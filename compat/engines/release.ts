@@ -18,7 +18,8 @@ const version = "9.8.7-rc.1";
 const folder = mkdtempSync(join(tmpdir(), "zabra-release-"));
 const copy = join(folder, "copy");
 const release = join(copy, "dist", "release");
-const env = await builder();
+// Without these variables, the maintainer of the Debian package comes from git.
+const env = { ...(await builder()), DEBFULLNAME: "", DEBEMAIL: "" };
 const type = (script: string, cwd = copy): Promise<string> => run(["bash", "-ec", script], { cwd, env });
 const withNetwork = apart.filter((word) => word !== "--net");
 
@@ -67,6 +68,7 @@ await check("each file has that version", async () => {
   const options = { cwd: release, env: podmanIn(join(folder, "podman")) };
   assert.ok((await run([...withNetwork, "sh", "-ec", image], options)).includes(version));
   assert.equal(await type("dpkg-deb --field *.deb Version", release), "9.8.7~rc.1\n");
+  assert.equal(await type("dpkg-deb --field *.deb Maintainer", release), "a <a@example.com>\n");
   assert.match(await type("helm template zk *-chart.tgz", release), /image: "?\S*zabra:9\.8\.7-rc\.1/);
 });
 

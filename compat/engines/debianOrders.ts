@@ -1,0 +1,66 @@
+import assert from "node:assert/strict";
+import type { Machine } from "./machine.ts";
+
+/* Runs every possible install, remove and purge from every reachable state of the three packages. */
+
+const packages = ["zabra", "zookeeper", "zookeeperd"];
+/** One letter for each package, as in `dpkg -l`: installed, configuration files only, or not installed. */
+type State = string;
+
+const dpkg = "dpkg --force-unsafe-io --force-confold";
+const debianFile = (name: string): string => `/var/cache/apt/archives/${name}_*.deb`;
+const unlessInstalled = (letter: string): string => (letter === "i" ? "c" : letter);
+
+/** Returns the commands that the dependencies allow in a state, each with the state that results. */
+function listTransitions([zabra, zookeeper, daemon]: State): [command: string, next: State][] {
+  const all: [isAllowed: boolean, command: string, next: State][] = [
+    [true, `${dpkg} -i light.deb`, `i${zookeeper}${unlessInstalled(daemon)}`],
+    [zabra === "i", `${dpkg} -r zabra`, `c${zookeeper}${daemon}`],
+    [zabra !== "n", `${dpkg} -P zabra`, `n${zookeeper}${daemon}`],
+    [zookeeper !== "i", `${dpkg} -i ${debianFile("zookeeper")}`, `${zabra}i${daemon}`],
+    [zookeeper === "i" && daemon !== "i", `${dpkg} -r zookeeper`, `${zabra}c${daemon}`],
+    [zookeeper !== "n" && daemon !== "i", `${dpkg} -P zookeeper`, `${zabra}n${daemon}`],
+    [zookeeper === "i" && zabra !== "i", `${dpkg} -i ${debianFile("zookeeperd")}`, `${zabra}ii`],
+    [daemon === "i", `${dpkg} -r zookeeperd`, `${zabra}${zookeeper}c`],
+    [daemon !== "n", `${dpkg} -P zookeeperd`, `${zabra}${zookeeper}n`],
+  ];
+  return all.filter(([isAllowed]) => isAllowed).map(([, command, next]) => [command, next]);
+}
+
+/** Returns the shortest path to a transition that has not run yet, or null if all have. */
+function findNextPath(from: State, done: ReadonlySet<string>): [string, State][] | null {
+  const paths = new Map<State, [string, State][]>([[from, []]]);
+  for (const [state, path] of paths)
+    for (const [command, next] of listTransitions(state)) {
+      if (!done.has(`${state} ${command}`)) return [...path, [command, next]];
+      if (!paths.has(next)) paths.set(next, [...path, [command, next]]);
+    }
+  return null;
+}
+
+const printState = packages
+  .map((name) => `(dpkg-query -W -f '\${db:Status-Status}' ${name} 2>/dev/null || echo n) | head -c 1`)
+  .join("; ");
+const printProtected = "id zookeeper; cat /var/lib/zookeeper/mark /etc/zookeeper/conf/zoo.cfg";
+
+/** The machine must have zookeeperd installed, and Zabra's package as /root/light.deb. */
+export async function runAllOrders(machine: Machine): Promise<void> {
+  const done = new Set<string>();
+  let state = "nii";
+  for (let path = findNextPath(state, done); path !== null; path = findNextPath(state, done))
+    for (const [command, next] of path) {
+      const step = `${state} ${command}`;
+      const isProtected = state[0] !== "n" && next[0] !== "n";
+      const before = isProtected ? await machine.type(printProtected) : "";
+      await machine.type(command);
+      assert.equal(await machine.type(printState), next, step);
+      if (isProtected) assert.equal(await machine.type(printProtected), before, step);
+      if (next[0] === "i") await machine.type("echo kept >/var/lib/zookeeper/mark");
+      // Without this file, the init script starts nothing.
+      if (next[2] === "i") await machine.type(`. /etc/zookeeper/conf/environment; test -f "$ZOOCFG"`);
+      assert.equal(await machine.type("find /etc/zookeeper -xtype l 2>/dev/null || :"), "", step);
+      done.add(step);
+      state = next;
+    }
+  assert.ok(done.size > 90, `only ${done.size} transitions ran`);
+}

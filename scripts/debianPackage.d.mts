@@ -1,0 +1,1 @@
+export function findMaintainer(root: string, env?: NodeJS.ProcessEnv): string;

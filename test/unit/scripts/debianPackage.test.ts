@@ -1,0 +1,35 @@
+import assert from "node:assert/strict";
+import { findMaintainer } from "../../../scripts/debianPackage.mjs";
+
+describe("the maintainer of the Debian package", () => {
+  /** Hides the git configuration of this machine and of the checkout. */
+  const withoutGit = { PATH: process.env["PATH"], GIT_DIR: "none", GIT_CONFIG_NOSYSTEM: "1" };
+  const withGit = {
+    ...withoutGit,
+    GIT_CONFIG_COUNT: "2",
+    GIT_CONFIG_KEY_0: "user.name",
+    GIT_CONFIG_VALUE_0: "Git User",
+    GIT_CONFIG_KEY_1: "user.email",
+    GIT_CONFIG_VALUE_1: "git@example.com",
+  };
+
+  it("comes from DEBFULLNAME and DEBEMAIL first", () => {
+    const env = { ...withGit, DEBFULLNAME: "A B", DEBEMAIL: "a@example.com" };
+    assert.equal(findMaintainer(".", env), "A B <a@example.com>");
+    assert.equal(findMaintainer(".", { ...withGit, DEBEMAIL: "C <c@example.com>" }), "C <c@example.com>");
+  });
+
+  it("falls back to git's configuration", () => {
+    assert.equal(findMaintainer(".", withGit), "Git User <git@example.com>");
+  });
+
+  it("is never invented", () => {
+    assert.throws(() => findMaintainer(".", withoutGit), /has no name; set DEBFULLNAME and DEBEMAIL/);
+    assert.throws(() => findMaintainer(".", { ...withoutGit, DEBFULLNAME: "A" }), /has no email address/);
+  });
+
+  it("is rejected if it would corrupt the control file", () => {
+    for (const env of [{ DEBFULLNAME: "A\nDepends: b" }, { DEBEMAIL: "nobody" }])
+      assert.throws(() => findMaintainer(".", { ...withGit, ...env }), /is not "Name <user@host>"/);
+  });
+});
