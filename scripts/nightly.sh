@@ -67,7 +67,8 @@ wanted kubernetes && .ci/tools podman=podman runc=runc debootstrap=debootstrap i
   /usr/lib/podman/netavark=netavark /usr/lib/podman/aardvark-dns=aardvark-dns nft=nftables containerd=containerd
 wanted kubernetes && part npx tsx compat/engines/kubernetes.ts
 wanted engines && .ci/tools podman=podman runc=runc debootstrap=debootstrap iptables=iptables \
-  /usr/lib/podman/netavark=netavark /usr/lib/podman/aardvark-dns=aardvark-dns systemd-nspawn=systemd-container
+  /usr/lib/podman/netavark=netavark /usr/lib/podman/aardvark-dns=aardvark-dns systemd-nspawn=systemd-container \
+  lintian=lintian
 for name in compose debianPackage release; do
   wanted engines && part npx tsx "compat/engines/$name.ts"
 done
