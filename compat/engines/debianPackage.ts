@@ -119,6 +119,13 @@ await check("policy-rc.d prevents the start, and a purge then leaves no trace", 
     apt-get purge --yes zabra; ${allowStarts}`),
 );
 
+await check("a purge leaves no trace in an existing configuration directory", async () => {
+  await machine.type(`${forbidStarts}; mkdir -p /etc/zookeeper/conf; touch /etc/zookeeper/conf/zoo.cfg
+    useradd --system zookeeper`);
+  await expectNoTrace("dpkg -i light.deb; dpkg -P zabra");
+  await machine.type(`${allowStarts}; rm -r /etc/zookeeper; userdel zookeeper`);
+});
+
 await check("a masked service stays masked", () =>
   expectNoTrace(`systemctl mask zookeeper; dpkg -i light.deb; dpkg -P zabra
     test -L /etc/systemd/system/zookeeper.service; systemctl unmask zookeeper`),
