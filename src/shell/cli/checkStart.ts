@@ -12,6 +12,7 @@ import { electionRefusal, listenRefusal } from "../net/listenRefusal.ts";
 import { checkPortClashes } from "../net/portClashes.ts";
 import { buildSecureContextOptions } from "../tls/secureContext.ts";
 import { openTransport } from "../quorum/openTransport.ts";
+import { checkVolumes } from "../scaling/copiedVolumes.ts";
 import { checkWritable } from "../log/writableFile.ts";
 
 /**
@@ -21,6 +22,7 @@ import { checkWritable } from "../log/writableFile.ts";
  * nothing.
  */
 export async function checkStart(config: ServerConfig): Promise<readonly Notice[]> {
+  checkVolumes(config, process.env);
   const warnings = [...(await checkTransport(config)), ...(await checkPortClashes(config))];
   if (needsTls(config)) warnings.push(...(await openClientStores(config)).warnings);
   for (const claim of clientClaims(config)) {

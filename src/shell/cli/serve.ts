@@ -24,7 +24,11 @@ type ServeCommand = Extract<Command, { kind: "serve" }>;
 
 /** What a start needs of src/shell/server/server.ts, which is loaded once the configuration is checked. */
 export interface ServerModule {
-  runServer(config: ServerConfig, hooks: RunHooks): Promise<RunningServer>;
+  runServer(
+    config: ServerConfig,
+    hooks: RunHooks,
+    reloadConfig: () => Promise<ServerConfig>,
+  ): Promise<RunningServer>;
 }
 
 /** Checks, prints or serves a configuration. Resolves with the exit code when everything is done. */
@@ -76,7 +80,7 @@ export async function serve(typed: ServeCommand, loadServer: () => Promise<Serve
     process.stdout.write(printedConfig(loaded));
   }
   if (checkConfig === true || printConfig === true) return ExitCode.EXECUTION_FINISHED;
-  return runUntilClosed(loaded, log, loadServer, doctorAdvice(command, loaded.config.disk.dataDir));
+  return runUntilClosed(command, loaded, log, loadServer);
 }
 
 /** Returns the text that follows a startup error. A Kubernetes pod needs other commands than `usual`. */
@@ -134,19 +138,27 @@ function logFormat(option: string | undefined, { config }: LoadedConfig): LogFor
 }
 
 async function runUntilClosed(
+  command: ServeCommand,
   loaded: LoadedConfig,
   options: ProgramLogOptions,
   loadServer: () => Promise<ServerModule>,
-  advice: string,
 ): Promise<ExitCode> {
+  const advice = doctorAdvice(command, loaded.config.disk.dataDir);
   const [{ programLog }, { runServer }] = await Promise.all([import("../log/programLog.ts"), loadServer()]);
   const { log, started } = programLog(options);
   const forgetErrors = logProcessErrors(log);
   for (const { level: noticeLevel, text } of loaded.notices) log[noticeLevel](text);
   let atWork: RunHooks["atWork"];
   // The format may also come from an option or a variable.
-  const config = { ...loaded.config, log: { ...loaded.config.log, format: options.format ?? null } };
-  const starting = runServer(config, { log, ownsProcess: true, atWork: (core) => atWork?.(core) });
+  const withFormat = ({ config }: LoadedConfig): ServerConfig => ({
+    ...config,
+    log: { ...config.log, format: options.format ?? null },
+  });
+  const starting = runServer(
+    withFormat(loaded),
+    { log, ownsProcess: true, atWork: (core) => atWork?.(core) },
+    () => loadCommandConfig(command).then(withFormat),
+  );
   const signals = stopOnSignals(starting, log);
   try {
     const server = await Promise.race([starting, signals.leaving]);

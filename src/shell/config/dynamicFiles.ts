@@ -10,7 +10,7 @@ import { syncFolderNow, type Warn } from "../../node/folderSync.ts";
 import { writeWhole, type WriteSome } from "../../node/writeWhole.ts";
 import { readTextFile, trimBlanks } from "../textFile.ts";
 import { parseJavaProperties } from "./propertiesSyntax.ts";
-import { isBeside, keptBase, markFor, removeOlderKept } from "./membersInDataDir.ts";
+import { formatAncestors, isBeside, keptBase, markFor, removeOlderKept } from "./membersInDataDir.ts";
 import { dynamicFileOf, nextFileOf } from "./dynamicFileNames.ts";
 import { plainLines } from "./correctedLines.ts";
 import { escapedPath } from "./correctedPath.ts";
@@ -64,9 +64,9 @@ export class DynamicFiles implements ConfigFiles {
 
   saveCommitted(config: QuorumConfig, isLastSeen: boolean): void {
     const own = config.servers.get(this.#sid);
-    const save = (base: string, firstLine = ""): string => {
+    const save = (base: string, header = ""): string => {
       const file = dynamicFileOf(base, config.version);
-      this.#replace(file, `${firstLine}${config.fileText}`);
+      this.#replace(file, `${header}${config.fileText}`);
       if (isLastSeen) rmSync(nextFileOf(base), { force: true });
       return file;
     };
@@ -76,7 +76,7 @@ export class DynamicFiles implements ConfigFiles {
         this.#replace(configFile, text);
       },
       (base, configFile, dataDir) => {
-        save(base, `${markFor(configFile, dataDir)}\n`);
+        save(base, `${markFor(configFile, dataDir)}\n${formatAncestors(configFile, dataDir)}\n`);
         removeOlderKept(configFile, dataDir, config.version);
       },
       own === undefined,

@@ -4,6 +4,7 @@ import { basename, join, resolve } from "node:path";
 import { readTextFile, trimBlanks } from "../textFile.ts";
 import { parseJavaProperties } from "./propertiesSyntax.ts";
 import { plainLines } from "./correctedLines.ts";
+import { readPropertiesFile } from "./zooCfg.ts";
 
 /*
  * The list of members in dataDir. The members belong to the data: a zoo.cfg may come from a template, or be
@@ -13,6 +14,8 @@ import { plainLines } from "./correctedLines.ts";
  */
 
 const markStart = "# instead of the list ";
+const ancestorsStart = "# replaces";
+const ancestorsMax = 100;
 
 /** Returns the path in dataDir that stands for zoo.cfg, and to which `.dynamic.<version>` is added. */
 export function keptBase(configFile: string, dataDir: string): string {
@@ -36,6 +39,26 @@ export function markFor(configFile: string, dataDir: string): string {
   return newestKept(configFile, dataDir)?.mark ?? markOf(existsSync(backup) ? membersOf(backup) : members);
 }
 
+/**
+ * Returns the second line of a stored list: the checksums of the dynamic files that it has replaced. The
+ * first line covers only the path of such a file, which another ensemble may use, too.
+ */
+export function formatAncestors(configFile: string, dataDir: string): string {
+  const known = new Set([
+    ...(newestKept(configFile, dataDir)?.ancestors ?? []),
+    ...hashDynamicFile(configFile),
+  ]);
+  const [first = "", ...later] = known;
+  return [ancestorsStart, first, ...later.slice(-ancestorsMax)].join(" ").trim();
+}
+
+/** Returns the checksum of the dynamic file that zoo.cfg names, or nothing if there is no such file. */
+function hashDynamicFile(configFile: string): string[] {
+  const { entries } = readPropertiesFile(configFile, process.env);
+  const file = entries.findLast(({ key }) => key === "dynamicConfigFile")?.value;
+  return file !== undefined && existsSync(file) ? [markOf(membersOf(file)).slice(-16)] : [];
+}
+
 function membersOf(configFile: string): readonly string[] {
   return parseJavaProperties(plainLines(readTextFile(configFile)).text)
     .map(({ key, rawValue }) => `${trimBlanks(key)}=${trimBlanks(rawValue)}`)
@@ -53,31 +76,38 @@ export interface KeptMembers {
   readonly version: bigint;
   /** Whether zoo.cfg still has the list that this one replaces. */
   readonly isInForce: boolean;
+  /**
+   * Whether zoo.cfg names a dynamic file that this list never replaced. Earlier releases did not record
+   * that.
+   */
+  readonly isUnrelated: boolean;
 }
 
 /** Returns the newest list of members in dataDir, or null without one. */
 export function findKeptMembers(configFile: string, dataDir: string): KeptMembers | null {
   const kept = newestKept(configFile, dataDir);
   if (kept === null) return null;
-  const { file, version, mark } = kept;
-  return { file, version, isInForce: mark === markOf(membersOf(configFile)) };
+  const { file, version, mark, ancestors } = kept;
+  const isUnrelated =
+    ancestors !== null && hashDynamicFile(configFile).some((hash) => !ancestors.includes(hash));
+  return { file, version, isInForce: mark === markOf(membersOf(configFile)), isUnrelated };
 }
 
 /** Removes the lists in dataDir that are older than `version`. */
 export function removeOlderKept(configFile: string, dataDir: string, version: bigint): void {
   for (const each of keptFiles(configFile, dataDir))
-    if (each.version < version && markIn(each.file) !== null) rmSync(each.file, { force: true });
+    if (each.version < version && readHeader(each.file) !== null) rmSync(each.file, { force: true });
 }
 
 function newestKept(
   configFile: string,
   dataDir: string,
-): { file: string; version: bigint; mark: string } | null {
+): ({ file: string; version: bigint } & Header) | null {
   const [newest] = keptFiles(configFile, dataDir);
   if (newest === undefined) return null;
   // If zoo.cfg is in dataDir, too, the files beside it have the same names.
-  const mark = markIn(newest.file);
-  return mark === null ? null : { ...newest, mark };
+  const header = readHeader(newest.file);
+  return header === null ? null : { ...newest, ...header };
 }
 
 /** Returns the files with the names of kept lists, newest first. */
@@ -89,9 +119,15 @@ function keptFiles(configFile: string, dataDir: string): { file: string; version
     .sort((one, other) => (one.version < other.version ? 1 : -1));
 }
 
-function markIn(file: string): string | null {
-  const [first] = readFileSync(file, "utf8").split("\n", 1);
-  return first.startsWith(markStart) ? first : null;
+interface Header {
+  readonly mark: string;
+  readonly ancestors: readonly string[] | null;
+}
+
+function readHeader(file: string): Header | null {
+  const [mark, second = ""] = readFileSync(file, "utf8").split("\n", 2);
+  const ancestors = second.startsWith(ancestorsStart) ? second.split(" ").slice(2) : null;
+  return mark.startsWith(markStart) ? { mark, ancestors } : null;
 }
 
 function namesIn(folder: string): readonly string[] {

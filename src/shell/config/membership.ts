@@ -1,7 +1,7 @@
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { QuorumConfig } from "../../core/quorum/quorumConfig.ts";
-import { parseQuorumServer } from "../../core/quorum/quorumServer.ts";
+import { hasQuorumAddressesOf, parseQuorumServer } from "../../core/quorum/quorumServer.ts";
 import { ZabraError } from "../../core/zabraError.ts";
 import { buildEnsemble, type EnsembleConfig } from "./ensembleConfig.ts";
 import type { ConfigEntry } from "./applyKeys.ts";
@@ -128,6 +128,7 @@ function keptMembers(
   if (kept === null || kept.version <= namedVersion) return null;
   // Where the members follow a number, nobody changes them in zoo.cfg.
   if (settings.environment["ZABRA_MEMBER_ADDRESS"] || namesMembersOf(settings, kept.file)) return kept;
+  if (kept.isUnrelated) rejectForeignList(settings, configFile, kept.file);
   const isInForce = (namedVersion > 0n || kept.isInForce) && !isWrittenBack(settings, configFile, kept);
   if (isInForce && settings.boolean("reconfigEnabled")) {
     const own = `server.${readMyid(settings, dataDir, false)}`;
@@ -141,6 +142,24 @@ function keptMembers(
       : `${configFile} has other members than before the last reconfiguration, and counts; remove ${kept.file}`,
   );
   return isInForce ? kept : null;
+}
+
+/**
+ * Throws if a stored list has no address in common with the configured one. The data directory was then
+ * copied from another ensemble, which this server must not join.
+ */
+function rejectForeignList(settings: Settings, configFile: string, file: string): void {
+  const [configured, stored] = [memberEntries(settings), readDynamicFile(settings, file, file)].map(
+    (entries) => [
+      ...QuorumConfig.fromEntries(entries.map(({ key, value }) => [key, value])).servers.values(),
+    ],
+  );
+  if (stored.some((server) => configured.some((other) => hasQuorumAddressesOf(server, other)))) return;
+  throw new ZabraError(
+    `${file} lists the members of another ensemble: it has no address in common with the members of ${configFile}`,
+    `if this data is a copy, delete ${file.replace(/\w+$/, "*")} on all servers of the copy. Otherwise, configure the members of that file`,
+    { code: "MEMBERS" },
+  );
 }
 
 /** Whether zoo.cfg, or the file that it names, has the same members as the given file. */

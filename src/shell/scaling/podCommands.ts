@@ -73,6 +73,18 @@ export class PodCommands implements OperatorSteps {
     return `${this.#kubectl} delete pod ${sids.map((sid) => this.#pod(sid)).join(" ")}`;
   }
 
+  /**
+   * ZABRA_ADOPT_VOLUMES comes from a ConfigMap. A change of the pod template would not work: a rolling update
+   * waits for the first new pod, which cannot become ready alone.
+   */
+  get adoption(): { enable: string; disable: string } {
+    const configMap = `configmap ${this.#set}-adopt-volumes`;
+    return {
+      enable: `run: ${this.#kubectl} create ${configMap} --from-literal=enabled=true`,
+      disable: `run: ${this.#kubectl} delete ${configMap}`,
+    };
+  }
+
   /** Says where a setting is changed. An edit of zoo.cfg would be lost with the pod. */
   get settingsHint(): string {
     return this.#env["ZABRA_SCALE_COMMAND"]

@@ -1,5 +1,6 @@
 import type { ServerConfig } from "../config/serverConfig.ts";
 import { runServer as runMember, type RunHooks, type Server } from "../server/server.ts";
+import { prepareVolumes } from "./copiedVolumes.ts";
 import { refuseLostLogs, settleFounding } from "./founding.ts";
 import { MemberKeeper } from "./memberKeeper.ts";
 import { readScaling } from "./scalingSettings.ts";
@@ -7,9 +8,11 @@ import { TroubleNote } from "./troubleNote.ts";
 
 /** Starts a server of an ensemble whose members follow a number. Rejects as any start does. */
 export async function runServer(
-  config: ServerConfig,
+  loaded: ServerConfig,
   hooks: RunHooks,
+  reloadConfig: () => Promise<ServerConfig>,
 ): Promise<Pick<Server, "stop" | "closed">> {
+  const config = await prepareVolumes(loaded, reloadConfig, process.env, hooks.log);
   const scaling = readScaling(config, process.env);
   refuseLostLogs(config.disk);
   const patienceMs = scaling.ensemble.initLimit * config.sessions.tickTimeMs;

@@ -5,6 +5,7 @@ import type { PeerTransport } from "../../shell/quorum/peerTransport.ts";
 import { discard } from "../../shell/quorum/transportEnd.ts";
 import { clearTimeout, setTimeout } from "../../node/realTime.ts";
 import { certificateFinding } from "./certificateFindings.ts";
+import { checkVolumes } from "../../shell/scaling/copiedVolumes.ts";
 import type { Finding } from "./diagnosis.ts";
 
 /** Time for a connection to another member, in ms. */
@@ -28,7 +29,8 @@ interface Reached {
  */
 export async function quorumFindings(config: ServerConfig, isRunning: boolean): Promise<Finding[]> {
   const { ensemble } = config;
-  if (ensemble === null) return [];
+  // Until a start adopts copied volumes, their members are those of the original ensemble.
+  if (ensemble === null || checkVolumes(config, process.env) !== null) return [];
   const own = await certificateFinding(ensemble);
   const reached = await reachOthers(config, ensemble);
   const refusals = reached.flatMap(({ sid, place, fault, isRefusal }): Finding[] =>

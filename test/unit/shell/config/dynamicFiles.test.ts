@@ -165,6 +165,55 @@ describe("dynamic configuration files", () => {
     });
   });
 
+  describe("in a data directory whose zoo.cfg names a dynamic file", () => {
+    const moved = lines.map((line) => line.replace("127.0.0.1", "127.0.0.9"));
+    const configure = (servers: string[], name: string): void => {
+      writeFileSync(join(folder, "conf", name), servers.join("\n"));
+      const settings = [
+        `dataDir=${folder}`,
+        "initLimit=5",
+        "syncLimit=5",
+        "reconfigEnabled=true",
+        "clientPort=4002",
+      ];
+      writeFileSync(file, [...settings, `dynamicConfigFile=${join(folder, "conf", name)}`].join("\n"));
+    };
+    const commit = (servers: string[], version: bigint): void =>
+      new DynamicFiles(
+        file,
+        2n,
+        createLog({ level: "silent", terminal: false }),
+        undefined,
+        folder,
+      ).saveCommitted(QuorumConfig.fromText(servers.join("\n")).withVersion(version), true);
+
+    beforeEach(() => {
+      mkdirSync(join(folder, "conf"));
+      file = join(folder, "conf", "zoo.cfg");
+    });
+
+    for (const name of ["zoo.cfg.dynamic", "zoo.cfg.dynamic.100000000"]) {
+      it(`are rejected if the data was copied from an ensemble with another ${name}`, () => {
+        configure(lines, name);
+        commit(lines, 0x200000000n);
+        configure(moved, name);
+        expect(() => loadConfig({ file })).to.throw(
+          /members of another ensemble.*delete .*zoo\.cfg\.dynamic\.\* on all/,
+        );
+        rmSync(join(folder, "zoo.cfg.dynamic.200000000"));
+        expect(loadConfig({ file }).config.ensemble?.addresses[0].host).to.equal("127.0.0.9");
+      });
+
+      it(`take precedence over a restored ${name} after reconfigurations changed every address`, () => {
+        configure(lines, name);
+        commit(lines.slice(1), 0x200000000n);
+        commit(moved, 0x200000001n);
+        configure(lines, name);
+        expect(loadConfig({ file }).config.ensemble?.addresses[0].host).to.equal("127.0.0.9");
+      });
+    }
+  });
+
   describe("are kept in dataDir if the folder of zoo.cfg cannot be written", () => {
     const committed = QuorumConfig.fromText(withClients.slice(1).join("\n")).withVersion(0x100000005n);
     let warnings: string[] = [];

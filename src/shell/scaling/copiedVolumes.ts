@@ -1,0 +1,169 @@
+import { existsSync } from "node:fs";
+import { join } from "node:path";
+import { QuorumConfig } from "../../core/quorum/quorumConfig.ts";
+import { parseQuorumServer, quorumServerText, type QuorumServer } from "../../core/quorum/quorumServer.ts";
+import { errorText } from "../../core/thrown.ts";
+import { ZabraError } from "../../core/zabraError.ts";
+import { dynamicFileOf } from "../config/dynamicFileNames.ts";
+import { DynamicFiles, replaceFile } from "../config/dynamicFiles.ts";
+import type { Environment } from "../config/jvmOptionPlaces.ts";
+import { findKeptMembers } from "../config/membersInDataDir.ts";
+import { readMemberFile } from "../config/optionalFile.ts";
+import type { ServerConfig } from "../config/serverConfig.ts";
+import type { Log } from "../log/log.ts";
+import { getNamespaceDomain, hasSameAddresses } from "./memberAddresses.ts";
+import { PodCommands } from "./podCommands.ts";
+import { readScaling, type Scaling } from "./scalingSettings.ts";
+
+/*
+ * The member list is stored with the data, so a copy of the volumes still names the original servers. Such a
+ * copy must not start until the operator adopts it. See docs/design/reconfiguration.md#copied-volumes.
+ */
+
+/** Where the volumes last ran. */
+interface Location {
+  /** This server according to ZABRA_MEMBER_ADDRESS. */
+  readonly server: QuorumServer;
+  /** The domain in which short host names were resolved. */
+  readonly domain: string;
+}
+
+const locationFileName = "members.location";
+
+/**
+ * Returns a stored member of the original deployment if the volumes are a copy that the next start adopts,
+ * and null if they belong here. Throws a ZabraError for a copy without ZABRA_ADOPT_VOLUMES. Writes nothing.
+ */
+export function checkVolumes(
+  config: ServerConfig,
+  env: Environment,
+  domain = getNamespaceDomain(),
+): QuorumServer | null {
+  if (!env["ZABRA_MEMBER_ADDRESS"]) return null;
+  const scaling = readScaling(config, env);
+  const { dataDir } = config.disk;
+  const mayAdopt = isAdoptionEnabled(env);
+  const original = findOriginalMember(scaling, dataDir, domain, mayAdopt);
+  if (mayAdopt || original === null) return original;
+  throw new ZabraError(
+    `${dataDir} comes from another deployment: its member list has ${formatServer(original)}, which is not ` +
+      `${formatServer(scaling.serverOf(original.sid))}. This server has not contacted the original ensemble`,
+    "if the addresses or the volumes are a mistake, correct them. To give these volumes an ensemble of their own " +
+      `(a copy, a renamed release, another domain), ${describeAdoption(env).enable}`,
+    { code: "MEMBERS" },
+  );
+}
+
+/**
+ * Adopts copied volumes, records where the volumes run, and resolves with the configuration to start with.
+ * Rejects as {@link checkVolumes} does.
+ *
+ * @param reloadConfig Loads the configuration again, after the stored member lists were rewritten.
+ */
+export async function prepareVolumes(
+  loaded: ServerConfig,
+  reloadConfig: () => Promise<ServerConfig>,
+  env: Environment,
+  log: Log,
+  domain = getNamespaceDomain(),
+): Promise<ServerConfig> {
+  const scaling = readScaling(loaded, env);
+  const { dataDir } = loaded.disk;
+  const adopted = checkVolumes(loaded, env, domain);
+  if (adopted !== null) {
+    rewriteMemberLists(scaling, dataDir, log);
+    log.warn(
+      `adopted the volumes: all members now have the addresses of ZABRA_MEMBER_ADDRESS (before: ${formatServer(adopted)}); ` +
+        `when all servers are ready, ${describeAdoption(env).disable}`,
+    );
+  }
+  saveLocation(dataDir, { server: scaling.serverOf(scaling.ensemble.sid), domain }, log);
+  return adopted === null ? loaded : reloadConfig();
+}
+
+function isAdoptionEnabled({ ZABRA_ADOPT_VOLUMES: value = "" }: Environment): boolean {
+  if (["true", "false", ""].includes(value)) return value === "true";
+  throw new ZabraError(`ZABRA_ADOPT_VOLUMES=${value} is not a Boolean value`, "write true or false");
+}
+
+/**
+ * Returns a stored member that belongs to another deployment, preferably this server's own entry. Returns
+ * null if there is none. Members with other addresses are legitimate where an operator added them by hand.
+ */
+function findOriginalMember(
+  { ensemble, configFile, serverOf }: Scaling,
+  dataDir: string,
+  domain: string,
+  mayAdopt: boolean,
+): QuorumServer | null {
+  const stored = readLocation(dataDir);
+  const { sid, config, lastSeenConfig, isStatic } = ensemble;
+  const isLocal = (server: QuorumServer): boolean => hasSameAddresses(server, serverOf(server.sid), domain);
+  const members = [...config.servers.values(), ...(lastSeenConfig?.servers.values() ?? [])];
+  const foreign = isStatic ? [] : members.filter((server) => server.sid <= 0n || !isLocal(server));
+  const original = foreign.find((server) => server.sid === sid) ?? foreign.at(0);
+  if (original === undefined) return null;
+  // During a rolling change of addresses, a leader that has not restarted yet may send the old ones again.
+  if (mayAdopt && original.sid === sid) return original;
+  if (stored !== null) return stored.domain === domain && isLocal(stored.server) ? null : original;
+  // Earlier releases stored no location. Their volumes have not moved if this server's address is unchanged,
+  // or if the list was written under the present configuration.
+  const isInPlace =
+    (original.sid !== sid && members.some(isLocal)) ||
+    findKeptMembers(configFile, dataDir)?.isInForce === true ||
+    existsSync(dynamicFileOf(configFile, config.version));
+  return isInPlace ? null : original;
+}
+
+function describeAdoption(env: Environment): { enable: string; disable: string } {
+  const set = env["ZABRA_STATEFULSET"];
+  return set
+    ? new PodCommands(set, env).adoption
+    : { enable: "start all servers with ZABRA_ADOPT_VOLUMES=true", disable: "unset ZABRA_ADOPT_VOLUMES" };
+}
+
+function rewriteMemberLists(scaling: Scaling, dataDir: string, log: Log): void {
+  const { sid, config, lastSeenConfig, rewritten } = scaling.ensemble;
+  const files = new DynamicFiles(scaling.configFile, sid, log, rewritten, dataDir);
+  // The committed list comes last: until it is replaced, the next start repeats the adoption.
+  if (lastSeenConfig !== null) files.saveProposed(relocate(lastSeenConfig, scaling));
+  files.saveCommitted(relocate(config, scaling), false);
+}
+
+/** Changes only the addresses. IDs, roles and the version decide quorums and elections, so they must stay. */
+function relocate({ servers, version }: QuorumConfig, { serverOf }: Scaling): QuorumConfig {
+  return new QuorumConfig(
+    [...servers.values()].map(({ sid, isParticipant }) => ({ ...serverOf(sid), isParticipant })),
+    version,
+  );
+}
+
+function formatServer(server: QuorumServer): string {
+  return `server.${server.sid}=${quorumServerText(server)}`;
+}
+
+/** Returns null if the file is missing. A corrupt file is an error, because it could hide a copy. */
+function readLocation(dataDir: string): Location | null {
+  const file = join(dataDir, locationFileName);
+  const text = readMemberFile(file)?.toString();
+  if (text === undefined) return null;
+  const [, sid = "0", value = "", domain = ""] = /^server\.(\d+)=(\S+)\s+domain=(\S*)/m.exec(text) ?? [];
+  try {
+    return { server: parseQuorumServer(BigInt(sid), value), domain };
+  } catch (error) {
+    if (!(error instanceof ZabraError)) throw error;
+    throw new ZabraError(`${file} is corrupt`, "delete it, and the server writes it again", {
+      code: "MEMBERS",
+    });
+  }
+}
+
+function saveLocation(dataDir: string, { server, domain }: Location, log: Log): void {
+  const file = join(dataDir, locationFileName);
+  const bytes = Buffer.from(`${formatServer(server)}\ndomain=${domain}\n`);
+  try {
+    if (readMemberFile(file)?.equals(bytes) !== true) replaceFile(file, bytes);
+  } catch (error) {
+    log.warn(`cannot write ${file}, which helps to recognize copies of this volume: ${errorText(error)}`);
+  }
+}

@@ -1,0 +1,55 @@
+import { readFileSync } from "node:fs";
+import type { QuorumServer } from "../../core/quorum/quorumServer.ts";
+
+/*
+ * Decides whether two `server.N` lines name the same server. DNS is not consulted: it may be down, and a
+ * cached record may point to an address that now belongs to a pod of another ensemble.
+ */
+
+let cachedDomain: string | null = null;
+
+/**
+ * Returns the DNS domain of this pod's namespace, such as `prod.svc.cluster.local`, or "" outside
+ * Kubernetes.
+ */
+export function getNamespaceDomain(): string {
+  try {
+    return (cachedDomain ??= parseNamespaceDomain(readFileSync("/etc/resolv.conf", "utf8")));
+  } catch {
+    return "";
+  }
+}
+
+/** The kubelet puts the namespace first in the search list. Other search domains may change at any time. */
+export function parseNamespaceDomain(resolvConf: string): string {
+  return normalizeHost(/^search[ \t]+([^.\s]+\.svc\.\S+)/m.exec(resolvConf)?.[1] ?? "");
+}
+
+/** Whether both servers have the same quorum addresses, however their hosts are spelled. */
+export function hasSameAddresses(
+  { addresses }: QuorumServer,
+  { addresses: others }: QuorumServer,
+  domain = getNamespaceDomain(),
+): boolean {
+  return (
+    addresses.length === others.length &&
+    addresses.every(({ host, quorumPort }) =>
+      others.some((other) => other.quorumPort === quorumPort && isSameHost(host, other.host, domain)),
+    )
+  );
+}
+
+function isSameHost(first: string, second: string, domain: string): boolean {
+  const labels = domain === "" ? [] : domain.split(".");
+  // A pod's search list is its namespace domain, and that domain without its first label or two.
+  const suffixes = ["", ...labels.slice(0, 3).map((_, index) => `.${labels.slice(index).join(".")}`)];
+  const [short, long] = [first, second].map(normalizeHost).sort((a, b) => a.length - b.length);
+  return suffixes.some((suffix) => short + suffix === long);
+}
+
+function normalizeHost(host: string): string {
+  return host
+    .toLowerCase()
+    .replace(/\.$/, "")
+    .replace(/^localhost$/, "127.0.0.1");
+}
