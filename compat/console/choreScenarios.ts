@@ -4,8 +4,19 @@ import { gunzipSync, gzipSync } from "node:zlib";
 import type { Page } from "playwright-core";
 import { OpCode } from "../../protocol/opcodes.ts";
 import { connect, NotReadOnlyError } from "../../src/client/node/nodeClient.ts";
-import { atRequest, dialogOf, fill, meanwhile, push, says, textAt, tool } from "./choreStage.ts";
-import { ConsoleServer } from "./consoleServer.ts";
+import {
+  atRequest,
+  dialogOf,
+  expectList,
+  fill,
+  meanwhile,
+  previewCopy,
+  push,
+  says,
+  textAt,
+  tool,
+  withServer,
+} from "./choreStage.ts";
 import { fitsEveryReader, press, typeInto } from "./readers.ts";
 import { dataOf, rowOf, until, untilData, visit, type Scenario, type Stage } from "./scenario.ts";
 
@@ -54,9 +65,8 @@ export const choreScenarios: readonly Scenario[] = [
       await push(page, "Copy 6 znodes");
       await says(page, "Copied /src to /dst");
       await push(page, "Close");
-      await push(page, "Move…");
-      await typeInto(page, page.getByLabel("New path"), "/moved");
-      await page.keyboard.press("Enter");
+      await page.getByRole("heading", { name: "/dst" }).waitFor();
+      await previewCopy(stage, "Move", "/dst", "/moved");
       await says(page, "Will delete");
       await zk.setAcl("/dst/jobs", "open");
       await push(page, "Move 6 znodes");
@@ -92,11 +102,7 @@ export const choreScenarios: readonly Scenario[] = [
       await press(page, rowOf(page, "n00001"), "ControlOrMeta+a");
       await page.keyboard.press("Shift+Space");
       await push(page, "Delete selected…");
-      await says(page, "Will delete 2 znodes");
-      deepStrictEqual(await dialogOf(page).getByRole("listitem").allInnerTexts(), [
-        "/box/n00000",
-        "/box/n00003",
-      ]);
+      await expectList(page, "Will delete 2 znodes", ["/box/n00000", "/box/n00003"]);
       await fitsEveryReader(page, "the question before a deletion");
       // Another znode takes the path, with the same version.
       await zk.multi([{ delete: "/box/n00003" }, { create: "/box/n00003" }]);
@@ -114,10 +120,7 @@ export const choreScenarios: readonly Scenario[] = [
     async run(stage) {
       const { page, zk } = stage;
       await fill(zk, "/big", 20, "x".repeat(100_000));
-      await visit(stage, "tree/big");
-      await push(page, "Move…");
-      await typeInto(page, page.getByLabel("New path"), "/big2");
-      await page.keyboard.press("Enter");
+      await previewCopy(stage, "Move", "/big", "/big2");
       await atRequest(page, OpCode.multi, 1, "answer lost");
       await push(page, "Move 21 znodes");
       await says(page, "Applied: create 6 znodes");
@@ -235,11 +238,8 @@ export const choreScenarios: readonly Scenario[] = [
     title: "chores: a console that only reads has no button that changes anything",
     async run(stage) {
       const { page } = stage;
-      const server = await ConsoleServer.create({ "zabra.console": "read" });
-      try {
-        const zk = await server.connect();
+      await withServer(stage, { "zabra.console": "read" }, async ({ server, zk }) => {
         await zk.create("/wall", "as is");
-        await zk.close();
         await visit({ ...stage, server }, "tree/wall");
         await untilData(page, "as is");
         await page
@@ -253,10 +253,7 @@ export const choreScenarios: readonly Scenario[] = [
         const web = await connect(`${server.url.replace("http", "ws")}zk`);
         await rejects(web.set("/wall", "other"), NotReadOnlyError);
         await web.close();
-      } finally {
-        await page.goto("about:blank");
-        await server.remove();
-      }
+      });
     },
   },
 ];

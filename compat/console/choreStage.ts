@@ -1,11 +1,13 @@
+import { deepStrictEqual } from "node:assert/strict";
 import { execFile } from "node:child_process";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 import type { Locator, Page } from "playwright-core";
 import { OpCode } from "../../protocol/opcodes.ts";
 import type { ZooKeeper } from "../../src/client/node/nodeClient.ts";
-import { press } from "./readers.ts";
-import { until, type Stage } from "./scenario.ts";
+import { ConsoleServer } from "./consoleServer.ts";
+import { press, typeInto } from "./readers.ts";
+import { until, visit, type Stage } from "./scenario.ts";
 
 const program = fileURLToPath(new URL("../../dist/bin/zabra.js", import.meta.url));
 
@@ -13,6 +15,22 @@ const program = fileURLToPath(new URL("../../dist/bin/zabra.js", import.meta.url
 export async function tool({ server }: Stage, name: string, ...words: string[]): Promise<string> {
   const all = [program, name, "--server", `127.0.0.1:${server.port}`, ...words];
   return (await promisify(execFile)(process.execPath, all)).stdout;
+}
+
+/** Runs part of a scenario against a separate server with other settings. */
+export async function withServer(
+  { page }: Stage,
+  settings: Readonly<Record<string, string>>,
+  run: (stage: Stage) => Promise<void>,
+): Promise<void> {
+  const server = await ConsoleServer.create(settings);
+  try {
+    const zk = await server.connect();
+    await run({ page, server, zk }).finally(() => zk.close());
+  } finally {
+    await page.goto("about:blank");
+    await server.remove();
+  }
 }
 
 export const dialogOf = (page: Page): Locator => page.getByRole("dialog");
@@ -29,6 +47,26 @@ export async function says(page: Page, text: string | RegExp): Promise<void> {
   } catch (cause) {
     throw new Error(`the dialog says ${String(await dialogOf(page).allInnerTexts())}`, { cause });
   }
+}
+
+/** Waits until the dialog shows a list with a heading, and checks its items. */
+export async function expectList(page: Page, heading: string, items: readonly string[]): Promise<void> {
+  await says(page, heading);
+  const list = dialogOf(page).getByText(heading).locator("+ ul");
+  deepStrictEqual(await list.getByRole("listitem").allInnerTexts(), items);
+}
+
+export async function previewCopy(
+  stage: Stage,
+  verb: "Copy" | "Move",
+  from: string,
+  to: string,
+): Promise<void> {
+  await visit(stage, `tree${from}`);
+  await push(stage.page, `${verb}…`);
+  await typeInto(stage.page, stage.page.getByLabel("New path"), to);
+  await stage.page.keyboard.press("Enter");
+  await says(stage.page, "Will create");
 }
 
 export async function textAt(zk: ZooKeeper, path: string): Promise<string> {

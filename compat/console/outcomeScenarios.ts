@@ -2,7 +2,18 @@
 import { deepStrictEqual, equal } from "node:assert/strict";
 import type { Page } from "playwright-core";
 import { OpCode } from "../../protocol/opcodes.ts";
-import { atRequest, dialogOf, fill, meanwhile, says, textAt } from "./choreStage.ts";
+import {
+  atRequest,
+  dialogOf,
+  expectList,
+  fill,
+  meanwhile,
+  previewCopy,
+  says,
+  textAt,
+  tool,
+  withServer,
+} from "./choreStage.ts";
 import { fitsEveryReader } from "./readers.ts";
 import { RunningProgram } from "./runningProgram.ts";
 import { dataOf, rowOf, until, untilData, visit, type Scenario, type Stage } from "./scenario.ts";
@@ -12,19 +23,19 @@ const click = (page: Page, name: string): Promise<void> =>
 
 const world = (perms: string) => [{ scheme: "world", id: "anyone", perms }];
 
-/** Waits until the dialog shows a list with a heading, and checks its items. */
-async function expectList(page: Page, heading: string, items: readonly string[]): Promise<void> {
-  await says(page, heading);
-  const list = dialogOf(page).getByText(heading).locator("+ ul");
-  deepStrictEqual(await list.getByRole("listitem").allInnerTexts(), items);
+async function previewAcl(page: Page, entries: string, isRecursive = false): Promise<void> {
+  await click(page, "Access…");
+  await page.getByLabel("Entries").fill(entries);
+  await page.getByLabel("Apply recursively").setChecked(isRecursive);
+  await click(page, "Preview");
+  await says(page, "Will change");
 }
 
-async function previewCopy(stage: Stage, verb: "Copy" | "Move", from: string, to: string): Promise<void> {
-  await visit(stage, `tree${from}`);
-  await click(stage.page, `${verb}…`);
-  await stage.page.getByLabel("New path").fill(to);
-  await click(stage.page, "Preview");
-  await says(stage.page, "Will create");
+async function createChild(page: Page, name: string, data = ""): Promise<void> {
+  await click(page, "New child");
+  await page.getByLabel("Name", { exact: true }).fill(name);
+  await dialogOf(page).getByLabel("Data").fill(data);
+  await click(page, "Create");
 }
 
 async function save(page: Page, text: string): Promise<void> {
@@ -49,11 +60,7 @@ export const outcomeScenarios: readonly Scenario[] = [
       const { page, zk } = stage;
       await fill(zk, "/churn", 3);
       await visit(stage, "tree/churn");
-      await click(page, "Access…");
-      await page.getByLabel("Entries").fill("world:anyone:r\nworld:anyone:r");
-      await page.getByLabel("Apply recursively").check();
-      await click(page, "Preview");
-      await says(page, "Will change");
+      await previewAcl(page, "world:anyone:r\nworld:anyone:r", true);
       await zk.multi([{ delete: "/churn/n00000" }, { delete: "/churn/n00001" }, { create: "/churn/n00001" }]);
       await atRequest(page, OpCode.setACL, 0, "held");
       await click(page, "Change 4 ACLs");
@@ -74,9 +81,7 @@ export const outcomeScenarios: readonly Scenario[] = [
       await page.keyboard.press("Enter");
       await dialogOf(page).waitFor({ state: "detached" });
       for (const fate of ["lost", "answer lost"] as const) {
-        await click(page, "Access…");
-        await page.getByLabel("Entries").fill("auth::cdrwa\nworld:anyone:r");
-        await click(page, "Preview");
+        await previewAcl(page, "auth::cdrwa\nworld:anyone:r");
         await atRequest(page, OpCode.setACL, 0, fate);
         await click(page, "Change 1 ACL");
         await says(page, "Outcome unknown");
@@ -169,10 +174,7 @@ export const outcomeScenarios: readonly Scenario[] = [
       await previewImport(stage, { path: "/reborn", data: "mine" });
       await expectRejection("Import");
       await visit(stage, "tree/reborn");
-      await click(page, "Access…");
-      await page.getByLabel("Entries").fill("world:anyone:ra");
-      await click(page, "Preview");
-      await says(page, "Will change");
+      await previewAcl(page, "world:anyone:ra");
       await expectRejection("Change 1 ACL");
       deepStrictEqual(
         [await textAt(zk, "/reborn"), (await zk.getAcl("/reborn")).acl],
@@ -267,13 +269,84 @@ export const outcomeScenarios: readonly Scenario[] = [
       const { page, zk } = stage;
       await zk.create("/orphan");
       await visit(stage, "tree/orphan");
-      await click(page, "New child");
-      await page.getByLabel("Name", { exact: true }).fill("a/b");
-      await atRequest(page, OpCode.create2, 0, "held");
-      await click(page, "Create");
+      await rowOf(page, "orphan").waitFor();
+      await atRequest(page, OpCode.multi, 0, "held");
+      await createChild(page, "a/b");
       await meanwhile(page, () => zk.delete("/orphan"));
       await page.getByText("/orphan does not exist.").waitFor();
       equal(await zk.exists("/orphan"), null);
+    },
+  },
+  {
+    title: "guards: New child creates a nested path entirely or not at all",
+    async run(stage) {
+      const { page } = stage;
+      await withServer(stage, { "zookeeper.enforceQuota": "true" }, async (own) => {
+        await own.zk.create("/nested/a", "", { parents: true });
+        await tool(own, "shell", "setquota", "-B", "5", "/nested");
+        await visit(own, "tree/nested");
+        await createChild(page, "a/b/c/d", "too much data");
+        await says(page, "quota");
+        deepStrictEqual(await own.zk.children("/nested/a"), []);
+        await click(page, "Cancel");
+        await createChild(page, "a/b/c/d", "fits");
+        await untilData(page, "fits");
+        equal(await textAt(own.zk, "/nested/a/b/c/d"), "fits");
+      });
+    },
+  },
+  {
+    title: "guards: a lost move is not reported as complete because another client replaced its znodes",
+    async run(stage) {
+      const { page, zk } = stage;
+      // With a child, the other client's empty parent looks exactly like the copy.
+      for (const suffix of ["", "/child"]) {
+        const [from, to] = [`/dropped${suffix.length}`, `/taken${suffix.length}`];
+        await zk.create(from + suffix, "mine", { parents: true });
+        await previewCopy(stage, "Move", from, to);
+        await atRequest(page, OpCode.multi, 0, "lost");
+        await click(page, suffix === "" ? "Move 1 znode" : "Move 2 znodes");
+        await says(page, "Outcome unknown");
+        await zk.delete(from, { recursive: true });
+        if (suffix !== "") await zk.create(to);
+        await zk.create(to + suffix, "theirs");
+        await zk.set(to + suffix, "theirs again");
+        await click(page, "Resume");
+        await says(page, "Cannot tell whether");
+      }
+    },
+  },
+  {
+    title: "guards: a recursive ACL change lists the reserved znodes that it skips",
+    async run(stage) {
+      const { page } = stage;
+      await withServer(stage, {}, async (own) => {
+        await visit(own, "tree/zookeeper");
+        await previewAcl(page, "world:anyone:cra", true);
+        await expectList(page, "reserved for the server", ["/zookeeper/config"]);
+        await visit(own, "tree/");
+        await previewAcl(page, "world:anyone:cra", true);
+        const reserved = ["/zookeeper", "/zookeeper/config", "/zookeeper/quota"];
+        await expectList(page, "Will skip 3 znodes reserved", reserved);
+        await click(page, "Change 1 ACL");
+        await expectList(page, "Skipped 3 znodes reserved", reserved);
+      });
+    },
+  },
+  {
+    title: "guards: a write that exceeds a small jute.maxbuffer names that setting",
+    async run(stage) {
+      const { page } = stage;
+      await withServer(stage, { "jute.maxbuffer": "100000" }, async (own) => {
+        await own.zk.create("/wide");
+        for (const name of "abc") await own.zk.create(`/wide/${name}`, "x".repeat(50_000));
+        await previewCopy(own, "Move", "/wide", "/wide2");
+        await click(page, "Move 4 znodes");
+        await says(page, /jute.maxbuffer: the request is 150\.\d KB/);
+        await visit(own, "tree/wide");
+        await createChild(page, "d", "x".repeat(120_000));
+        await says(page, "jute.maxbuffer: the request is 120 KB");
+      });
     },
   },
   {
@@ -293,9 +366,7 @@ export const outcomeScenarios: readonly Scenario[] = [
       isDown = true;
       disconnect();
       for (const cancel of [() => click(page, "Cancel"), () => page.keyboard.press("Escape")]) {
-        await click(page, "New child");
-        await page.getByLabel("Name", { exact: true }).fill("child");
-        await click(page, "Create");
+        await createChild(page, "child");
         await cancel();
         await dialogOf(page).waitFor({ state: "detached" });
       }
@@ -326,9 +397,7 @@ export const outcomeScenarios: readonly Scenario[] = [
       await says(page, "This attempt changed nothing");
       await click(page, "Close");
       await atRequest(page, OpCode.create2, 0, "held");
-      await click(page, "New child");
-      await page.getByLabel("Name", { exact: true }).fill("child");
-      await click(page, "Create");
+      await createChild(page, "child");
       await meanwhile(page, () => page.keyboard.press("Escape"));
       await says(page, "Outcome unknown");
       await fitsEveryReader(page, "an unknown outcome");
@@ -385,10 +454,7 @@ export const outcomeScenarios: readonly Scenario[] = [
       const { page, zk } = stage;
       await fill(zk, "/stale", 1);
       await visit(stage, "tree/stale");
-      await click(page, "Access…");
-      await page.getByLabel("Entries").fill("ip:127.0.0.1:cdrwa");
-      await page.getByLabel("Apply recursively").check();
-      await click(page, "Preview");
+      await previewAcl(page, "ip:127.0.0.1:cdrwa", true);
       await says(page, "Will change the ACL of 2 znodes");
       await zk.create("/stale/late");
       await click(page, "Change 2 ACLs");
@@ -466,10 +532,7 @@ export const outcomeScenarios: readonly Scenario[] = [
         await dialogOf(page).waitFor({ state: "detached" });
         deepStrictEqual([await zk.children("/jail"), await zk.children("/twin")], [[], ["n00000"]]);
         await zk.create("/jail/zookeeper/config", "", { parents: true });
-        await click(page, "Access…");
-        await page.getByLabel("Entries").fill("world:anyone:ra");
-        await page.getByLabel("Apply recursively").check();
-        await click(page, "Preview");
+        await previewAcl(page, "world:anyone:ra", true);
         await click(page, "Change 3 ACLs");
         await says(page, "Changed 3 ACLs");
         deepStrictEqual((await zk.getAcl("/jail/zookeeper/config")).acl, world("ra"));

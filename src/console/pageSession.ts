@@ -88,7 +88,7 @@ async function untilClosed(opened: ZooKeeper, isCurrent: () => boolean): Promise
 function showState({ session: { state } }: ZooKeeper): void {
   if (state === connectionNow.value.state) return;
   if (state === "connected" || state === "read-only") connectionNow.value = { state };
-  else connectionNow.value = { state: "lost", why: "the server is not responding" };
+  else connectionNow.value = { state: "lost", why: "no response" };
 }
 
 function connectAs(form: Login | null): Promise<ZooKeeper> {

@@ -5,6 +5,7 @@ import { ErrorCode } from "../../protocol/errors.ts";
 import { ZooKeeperError, type ZooKeeper } from "../client/browser/browserClient.ts";
 import { errorText } from "../core/thrown.ts";
 import { zk } from "./pageSession.ts";
+import { sizeWords } from "./timeWords.ts";
 
 const unanswered: ReadonlySet<number> = new Set([
   ErrorCode.CONNECTIONLOSS,
@@ -19,14 +20,24 @@ export function isUnanswered(error: unknown): boolean {
   return error instanceof ZooKeeperError && unanswered.has(error.code);
 }
 
+/** A server closes the connection on an oversized request, which looks like an outage. */
+export function maxBufferHint(lostBytes: number): string {
+  if (lostBytes < 1000) return "";
+  return `If this happens on every attempt, raise the server's jute.maxbuffer: the request is ${sizeWords(lostBytes)}.`;
+}
+
+const unknownOutcome =
+  "Outcome unknown: the write was already sent, and the server may apply it. Check the znode before you retry.";
+
 /** The cancelable request of a form. */
 export class Submission {
   readonly isBusy = signal(false);
   readonly error = signal("");
-  /** Whether the last write was sent and got no response. */
-  readonly isUnknown = signal(false);
+  /** The warning about a write that was sent and got no response. */
+  readonly warning = signal("");
   #abort = new AbortController();
-  #isWriting = false;
+  /** The size of the write in flight, if there is one. */
+  #writeBytes: number | null = null;
 
   /** Aborts when the user cancels. */
   get signal(): AbortSignal {
@@ -37,15 +48,17 @@ export class Submission {
     if (this.isBusy.value) return;
     this.#abort = new AbortController();
     this.isBusy.value = true;
-    this.isUnknown.value = false;
-    this.error.value = "";
+    this.warning.value = this.error.value = "";
     try {
       await job();
     } catch (error) {
-      this.isUnknown.value = this.#isWriting && (this.signal.aborted || isUnanswered(error));
-      if (!this.isUnknown.value) this.error.value = errorText(error);
+      if (this.#writeBytes === null || !(this.signal.aborted || isUnanswered(error)))
+        this.error.value = errorText(error);
+      else
+        this.warning.value = `${unknownOutcome} ${this.signal.aborted ? "" : maxBufferHint(this.#writeBytes)}`;
     }
-    this.isBusy.value = this.#isWriting = false;
+    this.isBusy.value = false;
+    this.#writeBytes = null;
   }
 
   /** Waits until the server responds. A write cannot be recalled from the socket of a server that hangs. */
@@ -57,15 +70,15 @@ export class Submission {
   }
 
   /** Tracks a write whose outcome is unknown until it settles. */
-  track<T>(write: Promise<T>): Promise<T> {
-    this.#isWriting = true;
+  track<T>(write: Promise<T>, bytes: number): Promise<T> {
+    this.#writeBytes = bytes;
     return write;
   }
 
   /** Sends nothing more. Returns false if a write is in flight: the form must stay open to report that. */
   cancel(): boolean {
     this.#abort.abort(new Error("Canceled"));
-    return !this.#isWriting;
+    return this.#writeBytes === null;
   }
 }
 
@@ -81,12 +94,7 @@ export function SubmissionStatus({ of }: { readonly of: Submission }): JSX.Eleme
     <div role="alert">
       {of.isBusy.value && <p class="note">Waiting for the server…</p>}
       {of.error.value !== "" && <p class="note bad">{of.error.value}</p>}
-      {of.isUnknown.value && (
-        <p class="note warning">
-          Outcome unknown: the write was already sent, and the server may apply it. Check the znode before you
-          retry.
-        </p>
-      )}
+      {of.warning.value !== "" && <p class="note warning">{of.warning.value}</p>}
     </div>
   );
 }

@@ -42,8 +42,9 @@ export function aclChore(path: string, shown: readonly AclEntry[]): Chore {
       const acl = aclIn(String(form.get("acl")), before);
       const isRecursive = form.has("below");
       const scan = (now: Work) => scanAcls(now, path, acl, isRecursive);
-      const { read, different, closed } = await scan(work);
+      const { read, different, closed, reserved } = await scan(work);
       const lines = listPaths("Will skip # that you cannot read, and any children", closed, "warning");
+      lines.push(...listPaths("Will skip # reserved for the server", reserved));
       const current = read.at(path)?.acl ?? acl;
       const entries = current.map(aclEntryText);
       if (entries.join("\n") !== before && !isSameAcl(current, acl))
@@ -70,7 +71,10 @@ export function aclChore(path: string, shown: readonly AclEntry[]): Chore {
           return resultLines(`Changed ${counted(changes.length - guard.skipped.size, "ACL")}.`, [
             ...listPaths("The new ACL is missing on #, created or changed after the preview.", missed, "bad"),
             ...listPaths("Could not verify # that you cannot read", after.closed, "warning"),
-          ]).concat(listPaths("Skipped # (deleted after the preview)", [...guard.skipped]));
+          ]).concat(
+            listPaths("Skipped # (deleted after the preview)", [...guard.skipped]),
+            listPaths("Skipped # reserved for the server", after.reserved),
+          );
         },
       };
     },
@@ -80,12 +84,15 @@ export function aclChore(path: string, shown: readonly AclEntry[]): Chore {
 /** Reads the ACLs, and finds the znodes whose ACL differs from `acl`. */
 async function scanAcls(work: Work, root: string, acl: readonly ACL[], isRecursive: boolean) {
   const closed: string[] = [];
+  const reserved: string[] = [];
   const names = () => (isRecursive ? null : []);
-  const read = await readZnodes(work, [root], { depth: "acl", closed, names });
+  const read = await readZnodes(work, [root], { depth: "acl", closed, reserved, names });
   // A recursive change of the root skips the reserved znodes.
-  const isSkipped = (path: string): boolean => root === "/" && path !== root && isFixed(path) && !hasChroot();
-  const different = [...read.all].filter(([path, znode]) => !isSameAcl(znode.acl, acl) && !isSkipped(path));
-  return { read, closed, different: new Map(different) };
+  const different: typeof read.all = new Map();
+  for (const [path, znode] of read.all)
+    if (root === "/" && path !== root && isFixed(path) && !hasChroot()) reserved.push(path);
+    else if (!isSameAcl(znode.acl, acl)) different.set(path, znode);
+  return { read, closed, reserved: reserved.sort(), different };
 }
 
 /** Reads the entries of the form. Throws an Error that names the wrong line. */

@@ -1,6 +1,6 @@
 import { render, type ComponentChildren, type JSX } from "preact";
 import { focusChosen } from "../pageRoute.ts";
-import { isUnanswered } from "../submission.tsx";
+import { isUnanswered, maxBufferHint } from "../submission.tsx";
 import { errorLine, type Line } from "./choreWords.ts";
 import { Halt, Work } from "./work.ts";
 import { stateLines, writeSteps, type Step } from "./writeSteps.ts";
@@ -65,6 +65,8 @@ async function apply(plan: Plan, work: Work): Promise<Shown | null> {
     return lines ? { lines, isOver: true, isDone: true } : null;
   } catch (error) {
     const lines = [errorLine(error), ...stateLines(steps)];
+    const hint = maxBufferHint(work.lostBytes);
+    if (hint) lines.splice(1, 0, { text: hint, tone: "warning" });
     if (canResume(error)) {
       lines.push({ text: `“${resume}” checks which changes the server applied, and continues.` });
       return { lines, plan, action: resume, isOver: true };

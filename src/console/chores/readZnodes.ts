@@ -55,16 +55,19 @@ export class ZnodeMap implements Znodes {
 /** What a visit has found at a znode: the names of the children to visit, and the bytes that it has read. */
 type Visited = readonly [names: readonly (string | null)[], bytes: number];
 
-/**
- * Visits znodes level by level, but none that is gone or the server's own.
- *
- * @param closed Takes the paths that the session may not read. Without it, such a path ends the visit.
- */
+interface Skipped {
+  /** Collects the paths that the session may not read. Without it, such a path ends the visit. */
+  readonly closed?: string[];
+  /** Collects the server's own znodes. */
+  readonly reserved?: string[];
+}
+
+/** Visits znodes level by level, but none that is gone or the server's own. */
 export async function visit(
   work: Work,
   roots: readonly string[],
   at: (path: string) => Promise<Visited>,
-  closed?: string[],
+  { closed, reserved }: Skipped,
   hasEnough = (): boolean => false,
 ): Promise<void> {
   const paths = [...roots];
@@ -76,6 +79,7 @@ export async function visit(
       for (const name of names) {
         const child = childPath(path, name ?? "");
         if (!isOwn(child) || hasChroot()) paths.push(child);
+        else reserved?.push(child);
       }
     } catch (error) {
       if (error instanceof NoAuthError && closed !== undefined) closed.push(path);
@@ -87,19 +91,18 @@ export async function visit(
   });
 }
 
-interface Reading {
+interface Reading extends Skipped {
   /** What is read of each znode: its stat, also its ACL, or also its data. */
   readonly depth: "stat" | "acl" | "data";
   /** Returns the names of the children that are wanted. Null, as without it: all of them. */
   readonly names?: (path: string) => readonly string[] | null;
-  readonly closed?: string[];
 }
 
 /** Reads znodes one after the other: clients may change them meanwhile. Containers and TTLs look plain. */
 export async function readZnodes(
   work: Work,
   roots: readonly string[],
-  { depth, names, closed }: Reading,
+  { depth, names, ...skipped }: Reading,
 ): Promise<ZnodeMap> {
   const found = new ZnodeMap();
   const seesHashes = depth !== "stat" && isSuper(await work.identities());
@@ -124,7 +127,7 @@ export async function readZnodes(
     found.put(path, { ...emptyZnode, version, czxid, mzxid, kind, data, acl, aversion, created });
     return [wanted ?? listed?.children?.sort() ?? [], data?.length ?? 0];
   };
-  await visit(work, roots, at, closed);
+  await visit(work, roots, at, skipped);
   return found;
 }
 

@@ -79,7 +79,7 @@ export function searchChore(root: string): Chore {
         const bytes = !isNamed && form.has("data") && stat.dataLength > 0 ? await lookInto(path) : 0;
         return [children?.sort() ?? [], bytes];
       };
-      await visit(work, [root], at, closed, isFull);
+      await visit(work, [root], at, { closed }, isFull);
       const limit = isFull() ? " The search stopped at this limit. Narrow it to see the rest." : "";
       return {
         lines: [

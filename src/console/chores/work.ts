@@ -8,6 +8,7 @@ import { connect, NoNodeError, UnimplementedError } from "../../client/browser/b
 import { unless } from "../../client/unless.ts";
 import { place } from "../pagePlace.ts";
 import { addressOf, connection, zk } from "../pageSession.ts";
+import { isUnanswered } from "../submission.tsx";
 import type { Identities } from "./lostAccess.ts";
 
 /** Interrupts an operation that can be resumed. A write that fails with it was not sent. */
@@ -52,6 +53,8 @@ export class Work {
   share: number | undefined;
   /** The zxid of the latest response. */
   lastZxid = 0n;
+  /** The size of the largest request that got no response. */
+  lostBytes = 0;
   readonly #open = new Set<AnyCall>();
   #halt: Halt | null = null;
   #sinceMs = performance.now();
@@ -107,6 +110,9 @@ export class Work {
       const { body, zxid } = await call.answer;
       this.lastZxid = zxid;
       return body;
+    } catch (error) {
+      if (isUnanswered(error)) this.lostBytes = Math.max(this.lostBytes, call.bytes);
+      throw error;
     } finally {
       this.#open.delete(call);
     }

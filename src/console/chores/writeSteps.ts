@@ -85,6 +85,7 @@ const pathOf = ({ record }: MultiRequestOp): string => record.path ?? "";
 /** @param helpers Paths of the temporary children that advance a sequence counter. */
 function transaction(all: MultiRequestOp[], helpers: ReadonlySet<string>, guard: Guard): Step {
   const real = all.filter((op) => !helpers.has(pathOf(op)));
+  const writesData = real.some((op) => "data" in op.record);
   let sentAtZxid = 0n;
   return {
     state: "todo",
@@ -114,25 +115,29 @@ function transaction(all: MultiRequestOp[], helpers: ReadonlySet<string>, guard:
     async findState(work) {
       // Skipping sequence numbers twice does no harm.
       if (real.length === 0) return "todo";
-      const found = new Set<State | null>();
+      const [found, zxids] = [new Set<State | null>(), new Set<bigint>()];
       await work.each(real, async (op) => {
-        const evidence = await findEvidence(work, op, sentAtZxid).catch(unless(NoAuthError, null));
-        // Later writes have higher zxids.
-        if (typeof evidence === "bigint" && (this.zxid === 0n || evidence < this.zxid)) this.zxid = evidence;
-        found.add(typeof evidence === "bigint" ? "done" : evidence);
+        const state = await findEvidence(work, op, sentAtZxid, zxids).catch(unless(NoAuthError, null));
+        // Another client may have deleted the source of a move, so only the copy proves the move.
+        if (state !== "done" || "data" in op.record || !writesData) found.add(state);
       });
       // The transaction is atomic, so one untouched znode proves that none of it was applied.
-      return (["todo", "open", "done"] as const).find((state) => found.has(state)) ?? "open";
+      if (found.has("todo")) return "todo";
+      // All of its writes have one zxid.
+      if (found.has("open") || zxids.size > 1) return "open";
+      [this.zxid = 0n] = zxids;
+      return found.has("done") ? "done" : "open";
     },
   };
 }
 
-/** Returns the state of an operation, its zxid if it wrote data, or null if later writes hide its effect. */
+/** Returns the state of an operation, or null if later writes hide it. Adds its apparent zxid to `zxids`. */
 async function findEvidence(
   work: Work,
   op: MultiRequestOp,
   sentAtZxid: bigint,
-): Promise<State | bigint | null> {
+  zxids: Set<bigint>,
+): Promise<State | null> {
   const path = pathOf(op);
   const stat = await work.stat(path);
   if (!("data" in op.record)) return stat === null ? "done" : stat.czxid <= sentAtZxid ? "todo" : null;
@@ -143,14 +148,17 @@ async function findEvidence(
   }
   if (stat.mzxid <= sentAtZxid) return "todo";
   if ("acl" in op.record) {
+    zxids.add(stat.czxid);
     // Another client may have created the znode with the same data, but with another ACL.
     const access = await work.read(OpCode.getACL, path).catch(unless(NoNodeError, null));
     if (access === null || !isStoredAcl(access.acl ?? [], op.record.acl ?? [], await work.identities()))
       return stat.aversion === 0 ? "open" : null;
   }
   const found = await work.read(OpCode.getData, path).catch(unless(NoNodeError, null));
-  if (found !== null && isSameData(found.data, op.record.data))
-    return op.type === OpCode.setData ? stat.mzxid : stat.czxid;
+  if (found !== null && isSameData(found.data, op.record.data)) {
+    if (op.type === OpCode.setData) zxids.add(stat.mzxid);
+    return "done";
+  }
   const version = "version" in op.record ? op.record.version + 1 : 0;
   return stat.version > version || isCount(path) ? null : "open";
 }

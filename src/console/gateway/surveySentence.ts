@@ -17,13 +17,13 @@ export function surveySentence({ servers, voters, needed, leaderlessAt }: Survey
     `${answering} of ${counted(servers.length, "server")} reachable.`,
     leaderlessAt !== undefined &&
       needed !== undefined &&
-      `A quorum needs ${needed} of ${voters} voting members.`,
+      `A quorum needs ${needed} of ${voters} voting servers.`,
     leaderlessAt === undefined && looking > 0 && `${looking} not serving requests.`,
     ...silent.map(
       ({ address, silence }) =>
         `No response from ${address} since ${clockTime(silence?.at ?? 0)} or earlier.`,
     ),
-    unasked > 0 && `${counted(unasked, "other member")} not checked: list all servers on the command line.`,
+    unasked > 0 && `${counted(unasked, "other server")} not checked: list all servers on the command line.`,
   ]
     .filter((part) => part !== false)
     .join(" ");

@@ -4,7 +4,7 @@ import { isLeaderless, silentSince } from "../pageFeed.ts";
 import { connection } from "../pageSession.ts";
 import { StatusBar } from "../parts.tsx";
 import { clockTime } from "../timeWords.ts";
-import { describeServer, type Status } from "./outageWords.ts";
+import { describeServer, listConcerns, type Status } from "./outageWords.ts";
 
 /** The status bar of a server's own console. Without a connection, it links to the other members. */
 export function OutageNote(): JSX.Element {
@@ -28,9 +28,10 @@ export function OutageNote(): JSX.Element {
 function currentStatus(): Status {
   const own = ensemble.value;
   const session = connection.value;
+  const name = own === null || own.members.length === 1 ? "The server" : `Member ${own.id}`;
   if (own !== null && silentSince.value !== null) {
     const other = reports.value.find(({ role }) => role === "leader") ?? reports.value.at(0);
-    const stale = `This server has not responded since ${clockTime(silentSince.value)}, so its data is stale.`;
+    const stale = `${name} has not responded since ${clockTime(silentSince.value)}, so its data is stale.`;
     const rest = other === undefined ? "" : ` Member ${other.id} is reachable (${other.role}).`;
     const search = other?.search === undefined ? "" : ` ${describeServer(other).text}`;
     return { tone: "bad", title: "No connection.", text: `${stale}${rest}${search}` };
@@ -38,16 +39,12 @@ function currentStatus(): Status {
   const status = own === null ? null : describeServer(own);
   if (status !== null && (status.tone === "bad" || own?.search !== undefined)) return status;
   if (session.state === "read-only")
-    return {
-      tone: "warning",
-      title: "Read-only.",
-      text: "This server has no quorum. Its data may be stale.",
-    };
+    return { tone: "warning", title: "Read-only.", text: `${name} has no quorum. Its data may be stale.` };
   if (session.state === "lost" && !isLeaderless.value) {
-    const text = [`Retrying: ${session.why}`, ...(own?.concerns ?? [])].join("; ");
+    const text = [`Retrying: ${session.why}`, ...(own === null ? [] : listConcerns(own))].join("; ");
     return { tone: "warning", title: "No connection.", text: `${text}.` };
   }
   if (status === null || (session.state === "connecting" && status.tone === "good"))
-    return { tone: "neutral", title: "Connecting…", text: "Waiting for the server." };
+    return { tone: "neutral", title: "Connecting…", text: "Waiting for a response." };
   return status;
 }

@@ -19,10 +19,19 @@ type Server = Pick<ServerEvent, "id" | "at" | "members" | "search" | "concerns" 
 export function describeServer(server: Server): Status {
   const status =
     server.search === undefined ? describeMembers(server) : describeSearch(server, server.search);
-  const concerns = server.concerns.map((text) => `${capital(text)}.`).join(" ");
+  const concerns = listConcerns(server)
+    .map((text) => `${capital(text)}.`)
+    .join(" ");
   if (concerns === "") return status;
   if (status.tone === "good") return { tone: "warning", title: "Degraded.", text: concerns };
   return { ...status, text: `${status.text} ${concerns}` };
+}
+
+/** The reasons of `/readyz` say "server", which the status bar says only of a standalone server. */
+export function listConcerns({ concerns, members }: Server): readonly string[] {
+  return members.length === 1
+    ? concerns
+    : concerns.map((text) => text.replace(/(?<=[ (])server(?=s?( |$))/g, "member"));
 }
 
 /** A member without a leader cannot tell a partition from an outage, so it speaks only for itself. */

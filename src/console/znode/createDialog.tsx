@@ -1,10 +1,11 @@
 import { useSignal } from "@preact/signals";
 import type { JSX } from "preact";
-import { NodeExistsError, NoNodeError, type CreateModeName } from "../../client/browser/browserClient.ts";
+import { NoAuthError, type CreateModeName } from "../../client/browser/browserClient.ts";
 import { unless } from "../../client/unless.ts";
+import { pathsAbove } from "../../core/changes/znodeWalk.ts";
 import { chooseZnode, focusChosen } from "../pageRoute.ts";
 import { DialogBox } from "../dialogBox.tsx";
-import { nameText, childPath, parentOf } from "../nameText.ts";
+import { nameText, childPath } from "../nameText.ts";
 import { login } from "../pageSession.ts";
 import type { Submission } from "../submission.tsx";
 
@@ -14,20 +15,24 @@ export function CreateDialog({ parent, onClose }: { parent: string; onClose: () 
   const create = async (form: FormData, submission: Submission): Promise<void> => {
     const field = (name: string): string => String(form.get(name) ?? "");
     const name = field("name").replace(/^\/+|\/+$/g, "");
-    const type = field("mode") as CreateModeName;
-    if (name === "" && type !== "persistent-sequential") throw new Error("Enter a name");
+    const mode = field("mode") as CreateModeName;
+    if (name === "" && mode !== "persistent-sequential") throw new Error("Enter a name");
     const acl = field("access") === "creator" ? "creator" : "open";
     const session = await submission.connect();
-    // Unlike `parents: true`, this never recreates `parent` with another ACL.
-    const add = async (path: string, data = "", mode: CreateModeName = "persistent"): Promise<string> => {
-      const send = () => session.create(path, data, { mode, acl, signal: submission.signal });
-      return send().catch(async (error: unknown) => {
-        if (!(error instanceof NoNodeError) || parentOf(path) === parent) throw error;
-        await add(parentOf(path)).catch(unless(NodeExistsError, null));
-        return send();
-      });
-    };
-    chooseZnode(await submission.track(add(childPath(parent, name), field("data"), type)));
+    const { signal } = submission;
+    const [path, data] = [childPath(parent, name), new TextEncoder().encode(field("data"))];
+    // Unlike `parents: true`, this is atomic, and never recreates `parent` with another ACL.
+    const parents = [];
+    for (const above of pathsAbove(path).filter(({ length }) => length > parent.length))
+      if ((await session.exists(above, { signal }).catch(unless(NoAuthError, true))) === null)
+        parents.push({ create: above, acl } as const);
+    const write =
+      parents.length === 0
+        ? session.create(path, data, { mode, acl, signal })
+        : session
+            .multi([...parents, { create: path, data, mode, acl }], { signal })
+            .then((results) => results.at(-1)?.path ?? path);
+    chooseZnode(await submission.track(write, data.length));
   };
   return (
     <DialogBox

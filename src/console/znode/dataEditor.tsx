@@ -46,7 +46,10 @@ async function saveDraft(path: string, draft: Draft): Promise<void> {
   // The znode may have been recreated with the same version during an outage.
   if ((await session.exists(path, { signal }))?.mzxid !== stat.mzxid)
     throw new Error("Not saved: the znode changed");
-  const saved = await submission.track(session.set(path, stored, { version: stat.version, signal }));
+  const saved = await submission.track(
+    session.set(path, stored, { version: stat.version, signal }),
+    stored.length,
+  );
   showSaved(path, await contentOf(stored), saved);
   dropDraft(path);
 }

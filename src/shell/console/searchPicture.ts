@@ -42,9 +42,13 @@ export function searchPicture(source: OperationsSource): LeaderSearch | null {
 function silentForMs({ memberLog, config }: OperationsSource, sid: bigint, unheardMs: number): number | null {
   const lostMs = memberLog.lostForMs(sid);
   if (lostMs !== null && lostMs > graceMs) return lostMs;
-  if (unheardMs > graceMs) return unheardMs;
-  const repeatMs = config.ensemble?.notificationIntervalMsMax ?? Infinity;
   const silentMs = memberLog.silentForMs(sid);
+  if (unheardMs > graceMs) {
+    // Followers reach each other only through the leader, whose silence began before the election.
+    const role = memberLog.since(0).findLast((entry) => entry.kind === "role" && entry.leader !== null);
+    return Math.max(unheardMs, Math.min(silentMs, memberLog.lostForMs(role?.leader ?? sid) ?? 0));
+  }
+  const repeatMs = config.ensemble?.notificationIntervalMsMax ?? Infinity;
   return silentMs > 2 * repeatMs + graceMs && silentMs !== Infinity ? silentMs : null;
 }
 

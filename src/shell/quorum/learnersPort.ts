@@ -160,7 +160,7 @@ export class LearnersPort implements LearnerLinks {
           peer.learnerPacket(handler, packet);
         },
         lost: (reason) => {
-          this.#host.memberLog.lost(handler.sid);
+          this.#recordLoss(handler);
           this.#member.input(() => peer.learnerLost(handler, reason));
         },
       }),
@@ -199,9 +199,13 @@ export class LearnersPort implements LearnerLinks {
     }
   }
 
+  #recordLoss({ sid, heardMs }: ConnectedLearner): void {
+    this.#host.memberLog.lost(sid, Math.max(0, this.#host.clock.monotonicMs - heardMs));
+  }
+
   /** Writes out `handler.out`, then closes the connection. */
   closeLearner(handler: ConnectedLearner): void {
-    this.#host.memberLog.lost(handler.sid, Math.max(0, this.#host.clock.monotonicMs - handler.heardMs));
+    this.#recordLoss(handler);
     const link = linkOf(handler);
     if (link === null) return;
     if (link.isStreaming) return link.socket.destroy();

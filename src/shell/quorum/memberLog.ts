@@ -63,9 +63,9 @@ export class MemberLog {
   /**
    * A connection to another server has ended, for votes or for transactions.
    *
-   * @param silentMs How long nothing had come over it.
+   * @param silentMs How long nothing had come over it. If that is unknown, an earlier loss still counts.
    */
-  lost(sid: bigint, silentMs = 0): void {
+  lost(sid: bigint, silentMs = this.lostForMs(sid) ?? 0): void {
     const { heardMs = -Infinity } = this.#contacts.get(sid) ?? {};
     this.#touch(sid, { heardMs, lostMs: steadyMs() - silentMs });
   }

@@ -52,6 +52,14 @@ describe("The status bar", () => {
     expect(text).to.contain(`since ${ago(44_000)} or earlier.`);
   });
 
+  it("calls the servers of an ensemble members, also in the reasons of /readyz", () => {
+    const concerns = ["no response from the leader (server 3)", "/data/server is full"];
+    expect(statusOf(["follower", "follower", "leader"], { concerns }).text).to.equal(
+      "No response from the leader (member 3). /data/server is full.",
+    );
+    expect(statusOf(["standalone"], { concerns: ["the server is stopping"] }).text).to.contain("The server");
+  });
+
   it("names reachable members that cannot vote", () => {
     const { text } = statusOf(["looking"], { search: { ...search, silent: [], withoutData: [1, 2] } });
     expect(text).to.match(/cannot accept writes. Member 1 cannot vote: .* Member 2 cannot vote/);
