@@ -24,10 +24,12 @@ export async function withServer(
   run: (stage: Stage) => Promise<void>,
 ): Promise<void> {
   const server = await ConsoleServer.create(settings);
+  let zk: ZooKeeper | undefined;
   try {
-    const zk = await server.connect();
-    await run({ page, server, zk }).finally(() => zk.close());
+    zk = await server.connect();
+    await run({ page, server, zk });
   } finally {
+    await zk?.close();
     await page.goto("about:blank");
     await server.remove();
   }

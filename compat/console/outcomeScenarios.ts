@@ -281,7 +281,7 @@ export const outcomeScenarios: readonly Scenario[] = [
     title: "guards: New child creates a nested path entirely or not at all",
     async run(stage) {
       const { page } = stage;
-      await withServer(stage, { "zookeeper.enforceQuota": "true" }, async (own) => {
+      await withServer(stage, { enforceQuota: "true" }, async (own) => {
         await own.zk.create("/nested/a", "", { parents: true });
         await tool(own, "shell", "setquota", "-B", "5", "/nested");
         await visit(own, "tree/nested");
@@ -290,6 +290,7 @@ export const outcomeScenarios: readonly Scenario[] = [
         deepStrictEqual(await own.zk.children("/nested/a"), []);
         await click(page, "Cancel");
         await createChild(page, "a/b/c/d", "fits");
+        await dialogOf(page).waitFor({ state: "detached" });
         await untilData(page, "fits");
         equal(await textAt(own.zk, "/nested/a/b/c/d"), "fits");
       });

@@ -1,5 +1,6 @@
-import type { ComponentType, JSX } from "preact";
+import type { ComponentType, JSX, TargetedSubmitEvent } from "preact";
 import { access, logInAsAdmin, server } from "./pageFeed.ts";
+import { LoginFields } from "./parts.tsx";
 
 /** Returns a view that asks for the AdminServer's login first, if the server wants one. */
 export function forAdmins(Body: ComponentType): ComponentType {
@@ -7,10 +8,9 @@ export function forAdmins(Body: ComponentType): ComponentType {
 }
 
 function AdminLogin(): JSX.Element {
-  const submit = (event: SubmitEvent): void => {
+  const submit = (event: TargetedSubmitEvent<HTMLFormElement>): void => {
     event.preventDefault();
-    if (!(event.target instanceof HTMLFormElement)) return;
-    const form = new FormData(event.target);
+    const form = new FormData(event.currentTarget);
     logInAsAdmin(`digest ${String(form.get("name"))}:${String(form.get("password"))}`);
   };
   const error = access.value?.error;
@@ -22,14 +22,7 @@ function AdminLogin(): JSX.Element {
           ? "This server is reachable from other machines, so this view requires AdminServer credentials."
           : "This view requires the observer's superuser credentials. See the file “login” in its data directory."}
       </p>
-      <label>
-        Username
-        <input name="name" required autocomplete="username" placeholder="super" />
-      </label>
-      <label>
-        Password
-        <input name="password" type="password" autocomplete="current-password" />
-      </label>
+      <LoginFields placeholder="super" />
       <p role="alert" class={error === undefined ? "unseen" : "note bad"}>
         {error}
       </p>

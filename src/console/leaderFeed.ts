@@ -1,7 +1,7 @@
-import { computed, effect, signal, type ReadonlySignal } from "@preact/signals";
-import { MemberFeed } from "./memberFeed.ts";
+import { computed, effect, signal } from "@preact/signals";
+import { MemberFeed, type ShownServer } from "./memberFeed.ts";
 import { mergeMembers, reportMsMax } from "./mergeMembers.ts";
-import { hear, loginPart, ownFeed, provenLogin, server, type ShownServer } from "./pageFeed.ts";
+import { hear, loginPart, ownFeed, provenLogin, server } from "./pageFeed.ts";
 
 /** A member, and what it tells the page. */
 export interface FedMember {
@@ -9,21 +9,19 @@ export interface FedMember {
   readonly feed: MemberFeed;
 }
 
-const all = signal<readonly FedMember[]>([]);
-
 /** All members by id, the page's own among them. Empty until its server has said who they are. */
-export const feeds: ReadonlySignal<readonly FedMember[]> = all;
+export const feeds = signal<readonly FedMember[]>([]);
 
 /** The latest report of each member that the page can currently reach. */
-export const reports: ReadonlySignal<readonly ShownServer[]> = computed(() =>
-  all.value.flatMap(({ feed }) => {
+export const reports = computed<readonly ShownServer[]>(() =>
+  feeds.value.flatMap(({ feed }) => {
     const report = feed.server.value;
     return report !== null && report.role !== "unknown" && feed.quietMs < reportMsMax ? report : [];
   }),
 );
 
 /** The page's own server, with the members as all reachable feeds report them. */
-export const ensemble: ReadonlySignal<ShownServer | null> = computed(() => {
+export const ensemble = computed<ShownServer | null>(() => {
   const own = server.value;
   return own === null ? null : { ...own, members: mergeMembers(own.members, reports.value) };
 });
@@ -39,7 +37,7 @@ effect(() => {
   const listed: [id: number, url: string | null][] = JSON.parse(places.value);
   const login = loginPart(provenLogin.value);
   const ends: (() => void)[] = [];
-  all.value = listed.map(([id, url]) => {
+  feeds.value = listed.map(([id, url]) => {
     if (url === null) return { id, feed: ownFeed };
     const feed = otherFeed();
     if (url === "") feed.refusal.value = "zabra.consoles does not list all members";

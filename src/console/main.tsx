@@ -4,7 +4,7 @@ import { keepSurvey } from "./gateway/pageSurvey.ts";
 import { keepKeyboard } from "./keptKeyboard.ts";
 import { openFeed } from "./pageFeed.ts";
 import { place, readPlace } from "./pagePlace.ts";
-import { openSession } from "./pageSession.ts";
+import { keepSession } from "./pageSession.ts";
 
 await readPlace();
 const root = document.getElementById("console");
@@ -12,6 +12,6 @@ if (root !== null) {
   render(<ConsoleFrame />, root);
   keepKeyboard(root);
 }
-openSession();
+void keepSession();
 if (place.value.gateway === undefined) openFeed();
 else void keepSurvey();

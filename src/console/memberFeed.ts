@@ -1,4 +1,4 @@
-import { batch, computed, signal, type ReadonlySignal } from "@preact/signals";
+import { batch, computed, signal } from "@preact/signals";
 import type {
   AccessEvent,
   Answer,
@@ -39,17 +39,13 @@ export interface Answers {
 /** What a question has beside its kind. */
 export type Question<What> = Omit<Extract<Ask, { readonly what: What }>, "ask" | "what">;
 
-interface Waiting {
-  readonly settle: (answer: Answer) => void;
-  readonly fail: (error: Error) => void;
-}
-
 /** What one server tells the page, and the way to ask it. Views only read its signals. */
 export class MemberFeed {
   /** Null until the server has said what it is. */
   readonly server = signal<ShownServer | null>(null);
   /** When the last message came, in ms since 1970, if the server is silent. Null while it is heard. */
   readonly silentSince = signal<number | null>(null);
+  /** Whether the server shows sessions, transactions and configuration. Null until it has said so. */
   readonly access = signal<AccessEvent | null>(null);
   /** Oldest first. */
   readonly figures = signal<readonly Figure[]>([]);
@@ -60,14 +56,14 @@ export class MemberFeed {
   /** Why the page has never heard the server. */
   readonly refusal = signal<string | null>(null);
   /** Why it cannot be asked, for the reader. Null if it can, and during the first attempt. */
-  readonly trouble: ReadonlySignal<string | null> = computed(() => {
+  readonly trouble = computed(() => {
     const since = this.silentSince.value;
     return this.refusal.value ?? (since === null ? null : `no response since ${clockTime(since)}`);
   });
   /** What the server's clock is ahead of the page's monotonic one, in ms. */
   clockMs = 0;
   readonly #onTold: (told: readonly Told[]) => void;
-  readonly #waiting = new Map<number, Waiting>();
+  readonly #waiting = new Map<number, (answer: Answer | { error: string }) => void>();
   #socket: WebSocket | null = null;
   #asked = 0;
   #isNew = true;
@@ -128,7 +124,9 @@ export class MemberFeed {
       if (this.silentSince.peek() !== null || !this.send({ ask, what, ...question }))
         return reject(new Error("the server is unreachable"));
       // The server answers a question by the answer of its kind.
-      this.#waiting.set(ask, { settle: (answer) => resolve(answer as Answers[What]), fail: reject });
+      this.#waiting.set(ask, (answer) =>
+        "error" in answer ? reject(new Error(answer.error)) : resolve(answer as Answers[What]),
+      );
     });
   }
 
@@ -142,7 +140,7 @@ export class MemberFeed {
   }
 
   #failAll(): void {
-    for (const { fail } of this.#waiting.values()) fail(new Error("the connection was lost"));
+    for (const settle of this.#waiting.values()) settle({ error: "the connection was lost" });
     this.#waiting.clear();
   }
 
@@ -166,11 +164,9 @@ export class MemberFeed {
 
   #take(message: Answer | readonly FeedEvent[]): void {
     if ("answer" in message) {
-      const asker = this.#waiting.get(message.answer);
-      this.#waiting.delete(message.answer);
       if ("figures" in message) this.#takeFigures(message);
-      if ("error" in message) asker?.fail(new Error(message.error));
-      else asker?.settle(message);
+      this.#waiting.get(message.answer)?.(message);
+      this.#waiting.delete(message.answer);
       return;
     }
     const heardMs = performance.now();

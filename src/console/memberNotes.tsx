@@ -7,47 +7,24 @@ import { clockTime } from "./timeWords.ts";
 type AskedMember = FedMember & { readonly error?: string | null };
 
 /** Names the other members that cannot be asked. The status bar covers the page's own. */
-export function Unasked({
-  members = feeds.value,
-}: {
-  readonly members?: readonly AskedMember[];
-}): JSX.Element {
-  const byReason = new Map<string, number[]>();
-  for (const { id, feed, error } of members) {
-    const why = feed.trouble.value ?? error ?? null;
-    if (why !== null && feed !== ownFeed) add(byReason, why, id);
-  }
-  return (
-    <>
-      {Array.from(byReason, ([why, ids]) => (
-        <p key={why}>{`No data from ${named(ids)}: ${why}.`}</p>
-      ))}
-    </>
+export function Unasked({ members = feeds.value }: { members?: readonly AskedMember[] }): JSX.Element[] {
+  const others = members.filter(({ feed }) => feed !== ownFeed);
+  return [...Map.groupBy(others, ({ feed, error }) => feed.trouble.value ?? error)].flatMap(([why, group]) =>
+    why ? <p key={why}>{`No data from ${named(group)}: ${why}.`}</p> : [],
   );
 }
 
 /** Names the members that have started after a time, in ms since 1970, and what they have lost by that. */
-export function Restarts({ after, members = feeds.value }: RestartsForm): JSX.Element | null {
-  const byTime = new Map<string, number[]>();
-  for (const { id, feed } of members) {
-    const { keptSince = 0 } = feed.server.value ?? {};
-    if (keptSince > after) add(byTime, clockTime(keptSince), id);
-  }
-  if (byTime.size === 0) return null;
-  const starts = Array.from(byTime, ([time, ids]) => `${named(ids)} started at ${time}`);
+export function Restarts(props: { after: number; members?: readonly FedMember[] }): JSX.Element | null {
+  const startOf = ({ feed }: FedMember): number => feed.server.value?.keptSince ?? 0;
+  const restarted = (props.members ?? feeds.value).filter((member) => startOf(member) > props.after);
+  if (restarted.length === 0) return null;
+  const byTime = Map.groupBy(restarted, (member) => clockTime(startOf(member)));
+  const starts = Array.from(byTime, ([time, group]) => `${named(group)} started at ${time}`);
   return <p>{`Metrics, elections and write traces reset on restart: ${starts.join("; ")}.`}</p>;
 }
 
-function add(idsByText: Map<string, number[]>, text: string, id: number): void {
-  idsByText.set(text, [...(idsByText.get(text) ?? []), id]);
-}
-
-function named(ids: readonly number[]): string {
+function named(members: readonly FedMember[]): string {
   if (feeds.value.length === 1) return "the server";
-  return `member${ids.length > 1 ? "s" : ""} ${ids.join(", ")}`;
-}
-
-interface RestartsForm {
-  readonly after: number;
-  readonly members?: readonly FedMember[];
+  return `member${members.length > 1 ? "s" : ""} ${members.map(({ id }) => id).join(", ")}`;
 }

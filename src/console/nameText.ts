@@ -1,4 +1,6 @@
-import { visibleText } from "../core/visibleText.ts";
+import { unitEscapes, visibleText } from "../core/visibleText.ts";
+
+export { childOf as childPath, parentOf } from "../client/lostAnswers.ts";
 
 /** Matches a path that needs no closer look. Most paths do. */
 const plain = /^[!-[\]-~]*$/;
@@ -25,34 +27,17 @@ const glyph = /\P{M}\p{M}+|[\u1100-\u11ff]+|./gsu;
 export function nameText(path: string): string {
   if (plain.test(path)) return path;
   const text = path
-    .replace(likeEscape, escapes)
+    .replace(likeEscape, unitEscapes)
     .replace(word, (letters) =>
-      latin.test(letters) || allLikeLatin.test(letters) ? letters.replace(likeLatin, escapes) : letters,
+      latin.test(letters) || allLikeLatin.test(letters) ? letters.replace(likeLatin, unitEscapes) : letters,
     )
-    .replace(otherShapes, escapes)
-    .replace(glyph, (one) => (one.normalize("NFC") === one ? one : one.replace(/[^ -~]/g, escapes)))
-    .replace(likeAscii, escapes);
+    .replace(otherShapes, unitEscapes)
+    .replace(glyph, (one) => (one.normalize("NFC") === one ? one : one.replace(/[^ -~]/g, unitEscapes)))
+    .replace(likeAscii, unitEscapes);
   return visibleText(text);
-}
-
-function escapes(text: string): string {
-  return Array.from(
-    { length: text.length },
-    (_, i) => `\\u${text.charCodeAt(i).toString(16).padStart(4, "0")}`,
-  ).join("");
-}
-
-/** Returns the path of the znode above; the root is above itself. */
-export function parentOf(path: string): string {
-  return path.slice(0, Math.max(1, path.lastIndexOf("/")));
 }
 
 /** Returns the last part of a path, which is what the tree calls a znode. */
 export function nameOf(path: string): string {
   return path === "/" ? "/" : path.slice(path.lastIndexOf("/") + 1);
-}
-
-/** Returns the path of a child. */
-export function childPath(parent: string, name: string): string {
-  return parent === "/" ? `/${name}` : `${parent}/${name}`;
 }

@@ -1,34 +1,23 @@
-import { computed, effect, signal, type ReadonlySignal } from "@preact/signals";
+import { computed, effect, signal } from "@preact/signals";
 import { formatHex } from "../../protocol/longs.ts";
 import { hex } from "../core/auth/hashFunctions.ts";
-import type { AccessEvent, FeedLogin, Member } from "../core/stats/feedForm.ts";
+import type { FeedLogin, Member } from "../core/stats/feedForm.ts";
 import { joined, withoutPaths, type Happening, type Told } from "./happenings.ts";
-import { MemberFeed, type ShownServer } from "./memberFeed.ts";
+import { MemberFeed } from "./memberFeed.ts";
 import { addressOf, login, zk } from "./pageSession.ts";
-
-export type { ShownServer };
 
 /** How long a page waits for a session before it looks without one. */
 const visitMs = 1000;
 
-const happeningsNow = signal<readonly Happening[]>([]);
 const adminLogin = signal<string | null>(null);
 
 /** The feed of the server that the page has come from. */
 export const ownFeed = new MemberFeed(hear);
 
-/** What the server is and what it knows of the others. Null until it has said so. */
-export const server: ReadonlySignal<ShownServer | null> = ownFeed.server;
-/** When the last message came, in ms since 1970, if the server is silent. Null while it is heard. */
-export const silentSince: ReadonlySignal<number | null> = ownFeed.silentSince;
-/** Whether the server answers, but gives no sessions, because it has no leader. */
-export const isLeaderless: ReadonlySignal<boolean> = computed(
-  () => server.value?.role === "looking" || server.value?.role === "read-only",
-);
-/** Whether the server shows sessions, transactions and configuration. Null until it has said so. */
-export const access: ReadonlySignal<AccessEvent | null> = ownFeed.access;
+export const { server, silentSince, access } = ownFeed;
+
 /** The last happenings, oldest first. A transaction that is told again takes its former place. */
-export const happenings: ReadonlySignal<readonly Happening[]> = happeningsNow;
+export const happenings = signal<readonly Happening[]>([]);
 
 /** The AdminServer's login, once the page's own server has accepted it. */
 export const provenLogin = signal<string | null>(null);
@@ -40,7 +29,7 @@ export function logInAsAdmin(login: string): void {
 }
 
 /** What opens a feed for the page's session. Null without a session. */
-export const feedLogin: ReadonlySignal<FeedLogin | null> = computed(() => {
+export const feedLogin = computed<FeedLogin | null>(() => {
   const session = zk.value?.session;
   return session === undefined ? null : { session: formatHex(session.id), password: hex(session.password) };
 });
@@ -62,7 +51,7 @@ export function openFeed(): void {
   let former = login.peek();
   effect(() => {
     // What one reader may know is nothing for the next one.
-    if (former !== null && login.value !== former) happeningsNow.value = withoutPaths(happeningsNow.peek());
+    if (former !== null && login.value !== former) happenings.value = withoutPaths(happenings.peek());
     former = login.value;
   });
 }
@@ -76,5 +65,5 @@ export function loginPart(login: string | null): { readonly login?: string } {
 export function hear(events: readonly Told[], other: readonly Member[] | null = null): void {
   if (events.length === 0) return;
   const heard = { heardMs: performance.now(), members: other ?? server.peek()?.members ?? [] };
-  happeningsNow.value = joined(happeningsNow.peek(), events, heard, other === null);
+  happenings.value = joined(happenings.peek(), events, heard, other === null);
 }

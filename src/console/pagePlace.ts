@@ -1,18 +1,16 @@
-import { signal, type ReadonlySignal } from "@preact/signals";
+import { signal } from "@preact/signals";
 import type { PagePlace } from "../core/stats/placeForm.ts";
 
 const retryMs = 1000;
 
-const placeNow = signal<PagePlace>({ isReadOnly: false });
-
 /** Where the page runs. It is known before the page is drawn first. */
-export const place: ReadonlySignal<PagePlace> = placeNow;
+export const place = signal<PagePlace>({ isReadOnly: false });
 
 /** Reads `place.json` beside the page. Resolves when it has come, and asks again until then. */
 export async function readPlace(): Promise<void> {
   for (;;) {
     const found = await readJson<PagePlace>("place.json").catch(() => null);
-    if (found !== null) return void (placeNow.value = found);
+    if (found !== null) return void (place.value = found);
     await new Promise((resolve) => setTimeout(resolve, retryMs));
   }
 }

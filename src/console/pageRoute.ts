@@ -1,4 +1,4 @@
-import { computed, signal, type ReadonlySignal } from "@preact/signals";
+import { computed, signal } from "@preact/signals";
 
 /** What the address says after its `#`: a view, and the place in it. */
 export interface Route {
@@ -8,11 +8,9 @@ export interface Route {
   readonly parts: readonly string[];
 }
 
-const current = signal(routeOf(location.hash));
-addEventListener("hashchange", () => (current.value = routeOf(location.hash)));
-
 /** Where the page is. A link, the buttons of the browser and `go` change it. */
-export const route: ReadonlySignal<Route> = current;
+export const route = signal(routeOf(location.hash));
+addEventListener("hashchange", () => (route.value = routeOf(location.hash)));
 
 function routeOf(hash: string): Route {
   const [view, ...parts] = hash.replace(/^#\/?/, "").split("/").map(decoded);
@@ -39,7 +37,7 @@ export function go(view: string, parts: readonly string[] = [], { replace = fals
   if (href === location.hash) return;
   if (replace) history.replaceState(null, "", href);
   else history.pushState(null, "", href);
-  current.value = { view, parts };
+  route.value = { view, parts };
 }
 
 /** Returns the address at which the tree shows a znode. */
@@ -55,7 +53,7 @@ export function partsOf(path: string): string[] {
 let lastPath = "/";
 
 /** The path that the address names: the znode whose data are shown. Other views leave it as it is. */
-export const chosenPath: ReadonlySignal<string> = computed(() => {
+export const chosenPath = computed<string>(() => {
   const { view, parts } = route.value;
   if (view === "tree" || view === "") lastPath = `/${parts.join("/")}`;
   return lastPath;

@@ -53,7 +53,7 @@ export function formatRole(role: string): string {
   return role === "gone" ? "unreachable" : role;
 }
 
-export function RoleBadge({ role }: { readonly role: string }): JSX.Element {
+export function RoleBadge({ role }: { role: string }): JSX.Element {
   return <span class={`badge role-${role}`}>{formatRole(role)}</span>;
 }
 
@@ -69,8 +69,23 @@ export function FilterField({ text, hint }: { text: Signal<string>; hint: string
   );
 }
 
+export function LoginFields({ placeholder }: { placeholder?: string }): JSX.Element {
+  return (
+    <>
+      <label>
+        Username
+        <input name="name" required autocomplete="username" placeholder={placeholder} />
+      </label>
+      <label>
+        Password
+        <input name="password" type="password" autocomplete="current-password" />
+      </label>
+    </>
+  );
+}
+
 /** A decorative icon, given as an SVG path in a 20 by 20 box. */
-export function Icon({ path }: { readonly path: string }): JSX.Element {
+export function Icon({ path }: { path: string }): JSX.Element {
   return (
     <svg viewBox="0 0 20 20" aria-hidden="true">
       <path d={path} />

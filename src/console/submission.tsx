@@ -89,7 +89,7 @@ export function useSubmission(existing?: Submission): Submission {
   return submission;
 }
 
-export function SubmissionStatus({ of }: { readonly of: Submission }): JSX.Element {
+export function SubmissionStatus({ of }: { of: Submission }): JSX.Element {
   return (
     <div role="alert">
       {of.isBusy.value && <p class="note">Waiting for the server…</p>}

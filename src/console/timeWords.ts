@@ -8,13 +8,9 @@ const units = [
   ["second", secondMs],
 ] as const;
 
-const relative = new Intl.RelativeTimeFormat("en");
-
 /** Says how long ago something was: "3 minutes ago". Times that are ahead by another clock are "just now". */
 export function agoWords(atMs: number, nowMs: number): string {
-  const ageMs = nowMs - atMs;
-  const unit = units.find(([, ms]) => ageMs >= ms);
-  return unit === undefined ? "just now" : relative.format(-Math.floor(ageMs / unit[1]), unit[0]);
+  return nowMs - atMs < secondMs ? "just now" : `${lastingWords(nowMs - atMs)} ago`;
 }
 
 /** Says for how long something has gone on, in whole units: "40 seconds", "3 minutes". */
@@ -53,13 +49,7 @@ function threeDigits(value: number): string {
   return String(Number(value.toPrecision(value < 1 ? 2 : 3)));
 }
 
-const clock = new Intl.DateTimeFormat("en", {
-  hour: "2-digit",
-  minute: "2-digit",
-  second: "2-digit",
-  hourCycle: "h23",
-});
-
+const clock = new Intl.DateTimeFormat("en-GB", { timeStyle: "medium" });
 const day = new Intl.DateTimeFormat("en", { day: "numeric", month: "short", year: "numeric" });
 
 /** Returns the time of day: `14:03:59`. On another day than today, the date stands before it. */

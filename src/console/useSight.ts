@@ -1,30 +1,27 @@
 import { useSignal } from "@preact/signals";
 import { useLayoutEffect } from "preact/hooks";
 
-/** The part of a long list that is in sight, in CSS pixels. All rows have the same height. */
-export interface Sight {
-  readonly top: number;
-  readonly height: number;
-  readonly rowPx: number;
-}
+/** Rows beyond the edges, so that scrolling shows no gap. */
+const rowsBeyond = 12;
+
+/** The rows of a long list that belong in the document, and sizes in CSS pixels. Rows are equally high. */
+type Sight = Readonly<Record<"first" | "end" | "height" | "rowPx", number>>;
 
 /**
  * Follows what a reader sees of a list, of which only that part is in the document.
  *
  * @param box The element that scrolls. `row` selects the rows in it.
- * @param first What holds before the first look. The height of rows grows with the text of the page.
+ * @param guessPx The height of a row until there is one. It grows with the text of the page.
  */
-export function useSight(box: { readonly current: HTMLElement | null }, row: string, first: Sight): Sight {
-  const sight = useSignal(first);
+export function useSight(box: { readonly current: HTMLElement | null }, row: string, guessPx: number): Sight {
+  const [top, height, rowPx] = [useSignal(0), useSignal(0), useSignal(guessPx)];
   useLayoutEffect(() => {
     const { current } = box;
     if (current === null) return undefined;
     const look = (): void => {
-      const rowPx = current.querySelector(row)?.getBoundingClientRect().height || first.rowPx;
-      const { scrollTop: top, clientHeight: height } = current;
-      const { value: before } = sight;
-      if (top !== before.top || height !== before.height || rowPx !== before.rowPx)
-        sight.value = { top, height, rowPx };
+      rowPx.value = current.querySelector(row)?.getBoundingClientRect().height || guessPx;
+      top.value = current.scrollTop;
+      height.value = current.clientHeight;
     };
     look();
     const observer = new ResizeObserver(look);
@@ -34,5 +31,10 @@ export function useSight(box: { readonly current: HTMLElement | null }, row: str
     current.addEventListener("scroll", look, { passive: true });
     return () => observer.disconnect();
   }, []);
-  return sight.value;
+  return {
+    first: Math.max(0, Math.floor(top.value / rowPx.value) - rowsBeyond),
+    end: Math.ceil((top.value + height.value) / rowPx.value) + rowsBeyond,
+    height: height.value,
+    rowPx: rowPx.value,
+  };
 }

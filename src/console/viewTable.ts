@@ -9,14 +9,12 @@ import { TransactionsView } from "./transactions/transactionsView.tsx";
 import { TreeView } from "./tree/treeView.tsx";
 
 /** A view of the console, which the navigation leads to. */
-export interface View {
+interface View {
   /** Its part of the address: `#/name`. */
   readonly name: string;
   /** What the navigation calls it. */
   readonly title: string;
   readonly Body: ComponentType;
-  /** True if only a link leads to it, and the navigation does not. */
-  readonly isLeftOut?: true;
 }
 
 /** All views, in the order of the navigation. The first one is what a visitor sees. */
@@ -32,9 +30,6 @@ export const views: readonly View[] = [
 /**
  * The views of `zabra console`, which has no feed. A link to one that needs a feed leads to a word on that.
  */
-export const gatewayViews: readonly View[] = views.map((view) => {
-  if (view.name === "tree") return view;
-  return view.name === "ensemble"
-    ? { ...view, Body: ServersView }
-    : { ...view, Body: LeftOut, isLeftOut: true };
-});
+export const gatewayViews: readonly View[] = views.map((view) =>
+  view.name === "tree" ? view : { ...view, Body: view.name === "ensemble" ? ServersView : LeftOut },
+);

@@ -24,7 +24,8 @@ export function visibleText(text: string, kept = ""): string {
   );
 }
 
-function unitEscapes(found: string): string {
+/** Returns each UTF-16 unit of a text as an escape such as `\u202e`. */
+export function unitEscapes(found: string): string {
   let escapes = "";
   for (let i = 0; i < found.length; i++) escapes += `\\u${found.charCodeAt(i).toString(16).padStart(4, "0")}`;
   return escapes;

@@ -4,7 +4,7 @@ import { slowDiskMs, type BreakOrder, type StagedMember } from "../../core/stats
 import { openStageLink, order, staged } from "./stageLink.ts";
 
 /** The fault injection panel. While a fault is active, its button clears it. */
-export function BreakButtons({ url }: { readonly url: string }): JSX.Element {
+export function BreakButtons({ url }: { url: string }): JSX.Element {
   useEffect(() => openStageLink(url), [url]);
   const { members = [], error } = staged.value ?? {};
   return (
@@ -12,8 +12,16 @@ export function BreakButtons({ url }: { readonly url: string }): JSX.Element {
       <header>
         <h2>Fault injection</h2>
       </header>
-      {members.map((member) => (
-        <MemberButtons key={member.id} member={member} />
+      {members.map(({ id, state, isSlow }) => (
+        <div key={id}>
+          <h3>Member {id}</h3>
+          <FaultButton given={{ do: state === "stopped" ? "start" : "stop", id }} />
+          <FaultButton
+            given={{ do: state === "paused" ? "resume" : "pause", id }}
+            isIdle={state === "stopped"}
+          />
+          <FaultButton given={{ do: isSlow ? "quicken" : "slow", id }} />
+        </div>
       ))}
       {members.length > 1 && (
         <div>
@@ -39,20 +47,9 @@ function describeFaults({ id, state, isSlow, cutFrom }: StagedMember): string {
   return `Member ${id} is ${state}${isSlow ? ", with a slow disk" : ""}${cut}.`;
 }
 
-function MemberButtons({ member: { id, state, isSlow } }: { readonly member: StagedMember }): JSX.Element {
-  return (
-    <div>
-      <h3>Member {id}</h3>
-      <FaultButton given={{ do: state === "stopped" ? "start" : "stop", id }} />
-      <FaultButton given={{ do: state === "paused" ? "resume" : "pause", id }} isIdle={state === "stopped"} />
-      <FaultButton given={{ do: isSlow ? "quicken" : "slow", id }} />
-    </div>
-  );
-}
-
 /** The label and style of each button. Those that clear a fault are primary. */
 const buttons: Readonly<Record<BreakOrder["do"], readonly [text: string, style: string]>> = {
-  stop: ["Stop", "breaking-stop"],
+  stop: ["Stop", "destructive"],
   start: ["Start", "primary"],
   pause: ["Pause", ""],
   resume: ["Resume", "primary"],

@@ -1,6 +1,5 @@
 import type { JSX } from "preact";
 import type { Quantiles } from "../../core/stats/feedForm.ts";
-import type { Election } from "../ensemble/electionStory.ts";
 import { elections } from "../ensemble/ensembleView.tsx";
 import { keyOf, leaderChanges, listedElections } from "../ensemble/pastElections.ts";
 import type { Figure } from "../happenings.ts";
@@ -45,12 +44,37 @@ export function ChartsView(): JSX.Element | null {
   const marked = leaderChanges(listedElections(elections.value, server.value.id)).filter(
     ({ at }) => at >= axis.start && at <= end,
   );
+  const show = (...parts: string[]): void => go("charts", parts);
   const onChoose = (at: number): void => show(who, span, new Date(at).toISOString());
   const common = { axis, moment, elections: marked.map(({ at }) => at), onChoose };
   return (
     <div class="page">
       <div class="panel">
-        <Choices who={chosen.length > 0 ? who : "all"} span={span} moment={moment} />
+        <header>
+          <h2>Metrics</h2>
+          {feeds.value.length > 1 && (
+            <select
+              aria-label="Members"
+              value={chosen.length > 0 ? who : "all"}
+              onChange={({ currentTarget }) => show(currentTarget.value, span, ...when)}
+            >
+              <option value="all">All members</option>
+              {feeds.value.map(({ id }) => (
+                <option key={id} value={id}>{`Member ${id}`}</option>
+              ))}
+            </select>
+          )}
+          <select
+            aria-label="Range"
+            value={span === "1h" ? span : "5m"}
+            onChange={({ currentTarget }) => show(who, currentTarget.value, ...when)}
+          >
+            <option value="5m">5 minutes</option>
+            <option value="1h">1 hour</option>
+          </select>
+          <MomentField at={moment} onChoose={(parts) => show(who, span, ...parts)} />
+          {moment !== null && <a href={hrefOf("transactions", when)}>Transactions at this time</a>}
+        </header>
         <Table label="Metrics" heads={["Member", ...columns.map(([head]) => head)]} numbersFrom={1}>
           {members.map((member) => (
             <Facts key={member.id} member={member} moment={moment} />
@@ -66,7 +90,16 @@ export function ChartsView(): JSX.Element | null {
       ))}
       <div class="panel">
         <footer>
-          <ElectionLinks marked={marked} />
+          {marked.length > 0 && (
+            <p class="charts-elections">
+              Leader elections:
+              {marked.map((each) => (
+                <a key={keyOf(each)} href={hrefOf("ensemble", keyOf(each).split("/"))}>
+                  {clockTime(each.at)}
+                </a>
+              ))}
+            </p>
+          )}
           <Unasked members={asked} />
           <Restarts after={axis.start} members={asked} />
           <p>
@@ -79,62 +112,6 @@ export function ChartsView(): JSX.Element | null {
         </footer>
       </div>
     </div>
-  );
-}
-
-/** The legend of the election markers, with a link to each replay. */
-function ElectionLinks({ marked }: { readonly marked: readonly Election[] }): JSX.Element | null {
-  if (marked.length === 0) return null;
-  return (
-    <p class="charts-elections">
-      Leader elections:
-      {marked.map((each) => (
-        <a key={keyOf(each)} href={hrefOf("ensemble", keyOf(each).split("/"))}>
-          {clockTime(each.at)}
-        </a>
-      ))}
-    </p>
-  );
-}
-
-function show(...parts: string[]): void {
-  go("charts", parts);
-}
-
-interface ChoicesForm {
-  readonly who: string;
-  readonly span: string;
-  readonly moment: number | null;
-}
-
-function Choices({ who, span, moment }: ChoicesForm): JSX.Element {
-  const when = route.value.parts.slice(2);
-  return (
-    <header>
-      <h2>Metrics</h2>
-      {feeds.value.length > 1 && (
-        <select
-          aria-label="Members"
-          value={who}
-          onChange={({ currentTarget }) => show(currentTarget.value, span, ...when)}
-        >
-          <option value="all">All members</option>
-          {feeds.value.map(({ id }) => (
-            <option key={id} value={id}>{`Member ${id}`}</option>
-          ))}
-        </select>
-      )}
-      <select
-        aria-label="Range"
-        value={span === "1h" ? span : "5m"}
-        onChange={({ currentTarget }) => show(who, currentTarget.value, ...when)}
-      >
-        <option value="5m">5 minutes</option>
-        <option value="1h">1 hour</option>
-      </select>
-      <MomentField at={moment} onChoose={(parts) => show(who, span, ...parts)} />
-      {moment !== null && <a href={hrefOf("transactions", when)}>Transactions at this time</a>}
-    </header>
   );
 }
 

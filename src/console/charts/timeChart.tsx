@@ -70,6 +70,7 @@ export function TimeChart(props: TimeChartForm): JSX.Element {
     );
   }, [lines, scale.value]);
   const slot = pointed.value;
+  const format = (value: number | null = null): string => (value === null ? "–" : text(value));
   return (
     <figure class="panel chart">
       <figcaption>
@@ -81,7 +82,7 @@ export function TimeChart(props: TimeChartForm): JSX.Element {
                 <i style={{ background: `var(${line.colour})` }} />
                 {line.title}:
               </dt>
-              <dd>{valueText(slot === null ? line.value : (line.values[slot] ?? null), text)}</dd>
+              <dd>{format(slot === null ? line.value : line.values[slot])}</dd>
             </div>
           ))}
         </dl>
@@ -103,11 +104,7 @@ function createMarker(className: string, at: number, { start, stepMs, slots }: C
   return marker;
 }
 
-function valueText(value: number | null, text: (value: number) => string): string {
-  return value === null ? "–" : text(value);
-}
-
-const hourAndMinute = new Intl.DateTimeFormat("en", { hour: "2-digit", minute: "2-digit", hourCycle: "h23" });
+const hourAndMinute = new Intl.DateTimeFormat("en-GB", { timeStyle: "short" });
 
 /** Without multiples of 2.5, which would be rounded on an axis of counts. */
 const yIncrements = [0.1, 1, 10, 100, 1e3, 1e4, 1e5, 1e6].flatMap((unit) => [unit, 2 * unit, 5 * unit]);
@@ -116,13 +113,12 @@ function optionsOf(
   { lines, text }: Pick<TimeChartForm, "lines" | "text">,
   onPoint: (index: number | null) => void,
 ): uPlot.Options {
-  const faint = (): string => resolvedColour("--text-faint");
   const grid = { stroke: () => resolvedColour("--line"), width: 1 };
   const scale = textScale();
   // Where the scale ends if all values are smaller. Counts have whole numbers on it.
   const scaleMin = text === shortMs ? 1 : 5;
   const axis = {
-    stroke: faint,
+    stroke: () => resolvedColour("--text-faint"),
     font: `${11 * scale}px ${getComputedStyle(document.body).fontFamily}`,
     ticks: { show: false },
   };

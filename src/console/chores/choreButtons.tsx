@@ -25,7 +25,7 @@ export function AclButton({ path, acl }: { path: string; acl: readonly AclEntry[
 }
 
 /** The toolbar of the current znode or, without a path, of the selected znodes. */
-export function ChoreBar({ path }: { readonly path?: string }): JSX.Element | null {
+export function ChoreBar({ path }: { path?: string }): JSX.Element | null {
   const isSelection = path === undefined;
   if (isSelection ? marks.value.size === 0 : isOwn(path)) return null;
   const paths = (): string[] => (isSelection ? markedRoots() : [path]);
@@ -40,7 +40,7 @@ export function ChoreBar({ path }: { readonly path?: string }): JSX.Element | nu
   };
   return (
     <div
-      class={isSelection ? "chores-bar chores-marked" : "chores-bar"}
+      class={isSelection ? "toolbar chores-marked" : "toolbar"}
       role="group"
       aria-label={isSelection ? "Selection" : "Actions"}
     >

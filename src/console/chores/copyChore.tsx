@@ -24,8 +24,10 @@ import { findChanged, readZnodes, ZnodeMap } from "./readZnodes.ts";
 import { hasChroot, type Work } from "./work.ts";
 import { planChanges } from "./writeSteps.ts";
 
+type Verb = "Copy" | "Move";
+
 /** Copies or moves one znode to a new path, or marked ones into a znode, as the shell's cp and mv do. */
-export function copyChore(verb: "Copy" | "Move", paths: readonly string[], isInto: boolean): Chore {
+export function copyChore(verb: Verb, paths: readonly string[], isInto: boolean): Chore {
   return {
     title: `${verb} ${whichWords(paths)}`,
     look: "Preview",
@@ -59,7 +61,7 @@ type Copies = readonly (CopySource & { readonly tree: ZnodeMap })[];
 /** @param targets The source of each new path. */
 async function readCopies(
   work: Work,
-  verb: "Copy" | "Move",
+  verb: Verb,
   parent: string,
   targets: ReadonlyMap<string, string>,
 ): Promise<[Copies, Guard]> {
@@ -105,13 +107,7 @@ function* changesOf(copies: Copies, isMove: boolean): Generator<Change> {
   if (isMove) for (const copy of copies) yield* moveDeletions(copy);
 }
 
-async function planOf(
-  work: Work,
-  verb: "Copy" | "Move",
-  to: string,
-  copies: Copies,
-  guard: Guard,
-): Promise<Plan> {
+async function planOf(work: Work, verb: Verb, to: string, copies: Copies, guard: Guard): Promise<Plan> {
   const [{ tree, limitedBy }] = copies;
   const isMove = verb === "Move";
   const paths = copies.map(({ from }) => from);

@@ -1,5 +1,14 @@
 import type { Member, RoleEvent, VoteEvent } from "../../core/stats/feedForm.ts";
-import { capital, listed, quorumOf, votersOf, type Mark, type Scene, type Story } from "./scene.ts";
+import {
+  capital,
+  emptyScene,
+  listed,
+  quorumOf,
+  votersOf,
+  type Mark,
+  type Scene,
+  type Story,
+} from "./scene.ts";
 
 /** What one election is told from. */
 export interface Election {
@@ -17,141 +26,85 @@ export interface Election {
 
 /** Tells an election as one of its members has seen it. */
 export function electionStory(election: Omit<Election, "heardMs">, members: readonly Member[]): Story {
-  const teller = new ElectionTeller(election, members);
-  for (const event of election.events)
-    if (event.kind === "vote") teller.vote(event);
-    else teller.role(event);
-  teller.flush();
-  return { scenes: teller.scenes, client: null, zxid: null, isOpen: !teller.isOver };
-}
+  const { self, before: former, events } = election;
+  const voters = votersOf(members);
+  const heard = new Set(
+    events.flatMap((event) => (event.kind === "vote" ? [event.from, event.for] : event.id)),
+  );
+  // Voters that sent nothing during the election may be partitioned.
+  const unheard = voters.filter((id) => !heard.has(id));
+  const gone = new Set(former === null || former === self ? [] : [former]);
+  const votes = new Map<number, Vote>();
+  const scenes: Scene[] = [];
+  let winner: number | null = null;
+  // First votes wait for each other, because all of them make one scene.
+  let first: Vote[] = [];
 
-class ElectionTeller {
-  readonly scenes: Scene[] = [];
-  winner: number | null = null;
-  isOver = false;
-  readonly #election: Omit<Election, "heardMs">;
-  readonly #voters: readonly number[];
-  readonly #votes = new Map<number, Vote>();
-  readonly #gone = new Set<number>();
-  /** Voters that sent nothing during the election, and may be partitioned. */
-  readonly #unheard: readonly number[];
-  /** First votes wait for each other, because all of them make one scene. */
-  #first: Vote[] = [];
-
-  constructor(election: Omit<Election, "heardMs">, members: readonly Member[]) {
-    const { before, self } = election;
-    this.#election = election;
-    this.#voters = votersOf(members);
-    const heard = new Set(
-      election.events.flatMap((event) => (event.kind === "vote" ? [event.from, event.for] : event.id)),
-    );
-    this.#unheard = this.#voters.filter((id) => !heard.has(id));
-    const isLost = before !== null && before !== self;
-    if (isLost) this.#gone.add(before);
-    this.#add({
-      chapter: "No leader",
-      sentence: isLost
-        ? `Member ${self} loses contact with the leader, member ${before}, and starts an election.`
-        : `Member ${self} has no leader and starts an election.`,
-      afterMs: 0,
-    });
-  }
-
-  #add(scene: Pick<Scene, "chapter" | "sentence"> & Partial<Scene>): void {
+  const add = (chapter: Scene["chapter"], sentence: string, at: number, more: Partial<Scene> = {}): void => {
     const marks = new Map<number, Mark>();
-    for (const id of this.#unheard) marks.set(id, { isUnknown: true });
-    for (const id of this.#gone) marks.set(id, { isGone: true });
-    for (const [id, vote] of this.#votes) marks.set(id, { ballot: vote });
-    this.scenes.push({ messages: [], tally: null, leader: null, afterMs: null, ...scene, marks });
-  }
-
-  vote(event: VoteEvent): void {
-    if (this.isOver || !isVote(event) || !this.#voters.includes(event.from)) return;
-    const before = this.#votes.get(event.from) ?? this.#first.find(({ from }) => from === event.from);
-    if (before?.for === event.for && before.round === event.round) return;
-    this.#gone.delete(event.from);
-    // Somebody has heard the candidate.
-    this.#gone.delete(event.for);
-    if (before === undefined || before.round !== event.round) {
-      this.#first = [...this.#first.filter(({ from }) => from !== event.from), event];
-      return;
-    }
-    this.flush();
-    this.#votes.set(event.from, event);
-    // Those who come round later change nothing any more.
-    if (this.winner === event.for) return;
-    this.#add({
-      chapter: "Vote",
-      sentence: `Member ${event.from} changes its vote to member ${event.for}: ${whyBetter(event, before)}.`,
-      messages: this.#sent(event),
-      tally: this.#tally(event.for),
-      afterMs: event.at - this.#election.at,
-    });
-    this.#count(event);
-  }
-
-  /** Tells the first votes that have gathered. */
-  flush(): void {
-    if (this.#first.length === 0) return;
-    const votes = this.#first;
-    this.#first = [];
-    for (const vote of votes) this.#votes.set(vote.from, vote);
-    if (this.winner !== null) return votes.forEach((vote) => this.#count(vote));
-    const last = votes[votes.length - 1];
-    this.#add({
-      chapter: "Vote",
-      sentence: `${firstVotes(votes)}.`,
-      messages: votes.flatMap((vote) => this.#sent(vote)),
-      tally: this.#tally(last.for),
-      afterMs: last.at - this.#election.at,
-    });
-    for (const vote of votes) this.#count(vote);
-  }
-
-  role({ at, id, role, epoch, leader }: RoleEvent): void {
-    if (this.isOver || isSearching(role)) return;
-    this.flush();
-    this.isOver = true;
-    this.winner = role === "leader" ? id : (leader ?? this.winner);
-    const winner = this.winner;
-    const leads =
-      winner === null ? `Member ${id} has found the leader` : `Member ${winner} leads epoch ${epoch}`;
-    this.#add({
-      chapter: "Leader",
-      sentence: `${leads}. Followers synchronize with it, and writes resume.`,
-      leader: winner,
-      afterMs: at - this.#election.at,
-    });
-  }
-
-  /** A vote goes to all other voters, but is only drawn on links that are known to work. */
-  #sent({ from, for: candidate, state }: Vote): Scene["messages"] {
-    if (state !== "looking") return [];
-    return this.#voters
-      .filter((to) => to !== from && !this.#gone.has(to) && !this.#unheard.includes(to))
+    for (const id of unheard) marks.set(id, { isUnknown: true });
+    for (const id of gone) marks.set(id, { isGone: true });
+    for (const [id, ballot] of votes) marks.set(id, { ballot });
+    scenes.push({ ...emptyScene, chapter, sentence, marks, afterMs: at - election.at, ...more });
+  };
+  // A vote goes to all other voters, but is only drawn on links that are known to work.
+  const sent = ({ from, for: candidate, state }: Vote): Scene["messages"] =>
+    voters
+      .filter((to) => state === "looking" && to !== from && !gone.has(to) && !unheard.includes(to))
       .map((to) => ({ from, to, kind: "vote", label: `vote for ${candidate}` }));
-  }
+  const supporters = (vote: Vote): number[] => voters.filter((id) => votes.get(id)?.for === vote.for);
+  const tally = (vote: Vote): Scene["tally"] => {
+    return { yes: supporters(vote).length, voters: voters.length, what: `vote for member ${vote.for}` };
+  };
+  const count = (vote: Vote): void => {
+    const ids = supporters(vote);
+    if (winner === vote.for || ids.length < quorumOf(voters.length)) return;
+    winner = vote.for;
+    const sentence = `Members ${listed(ids)} vote for member ${winner}. ${ids.length} of ${voters.length} is a quorum, so it is elected.`;
+    add("Quorum", sentence, vote.at, { tally: tally(vote) });
+  };
+  const flush = (): void => {
+    const last = first.at(-1);
+    for (const vote of first) votes.set(vote.from, vote);
+    if (last !== undefined && winner === null)
+      add("Vote", `${firstVotes(first)}.`, last.at, { messages: first.flatMap(sent), tally: tally(last) });
+    first.splice(0).forEach(count);
+  };
 
-  #supporters(candidate: number): number[] {
-    return this.#voters.filter((id) => this.#votes.get(id)?.for === candidate);
+  const cause = gone.size > 0 ? `loses contact with the leader, member ${former},` : "has no leader";
+  add("No leader", `Member ${self} ${cause} and starts an election.`, election.at);
+  for (const event of events) {
+    if (event.kind === "role") {
+      if (isSearching(event.role)) continue;
+      flush();
+      const leader = event.role === "leader" ? event.id : (event.leader ?? winner);
+      const leads =
+        leader === null
+          ? `Member ${event.id} has found the leader`
+          : `Member ${leader} leads epoch ${event.epoch}`;
+      add("Leader", `${leads}. Followers synchronize with it, and writes resume.`, event.at, { leader });
+      return { scenes, client: null, zxid: null, isOpen: false };
+    }
+    if (!isVote(event) || !voters.includes(event.from)) continue;
+    const before = votes.get(event.from) ?? first.find(({ from }) => from === event.from);
+    if (before?.for === event.for && before.round === event.round) continue;
+    gone.delete(event.from);
+    // Somebody has heard the candidate.
+    gone.delete(event.for);
+    if (before?.round !== event.round) {
+      first = [...first.filter(({ from }) => from !== event.from), event];
+      continue;
+    }
+    flush();
+    votes.set(event.from, event);
+    // Those who come round later change nothing any more.
+    if (winner === event.for) continue;
+    const sentence = `Member ${event.from} changes its vote to member ${event.for}: ${whyBetter(event, before)}.`;
+    add("Vote", sentence, event.at, { messages: sent(event), tally: tally(event) });
+    count(event);
   }
-
-  #tally(candidate: number): Scene["tally"] {
-    const yes = this.#supporters(candidate).length;
-    return { yes, voters: this.#voters.length, what: `vote for member ${candidate}` };
-  }
-
-  #count({ for: candidate, at }: Vote): void {
-    const supporters = this.#supporters(candidate);
-    if (this.winner === candidate || supporters.length < quorumOf(this.#voters.length)) return;
-    this.winner = candidate;
-    this.#add({
-      chapter: "Quorum",
-      sentence: `Members ${listed(supporters)} vote for member ${candidate}. ${supporters.length} of ${this.#voters.length} is a quorum, so it is elected.`,
-      tally: this.#tally(candidate),
-      afterMs: at - this.#election.at,
-    });
-  }
+  flush();
+  return { scenes, client: null, zxid: null, isOpen: true };
 }
 
 /** Tells whether a member with this role has no leader. One that serves reads alone looks for one, too. */

@@ -7,7 +7,8 @@ import { staged } from "../breaking/stageLink.ts";
 import { agoWords, clockTime, shortMs } from "../timeWords.ts";
 import { isZxid } from "../happenings.ts";
 import { ensemble, feeds } from "../leaderFeed.ts";
-import { feedLogin, happenings, type ShownServer } from "../pageFeed.ts";
+import { feedLogin, happenings } from "../pageFeed.ts";
+import type { ShownServer } from "../memberFeed.ts";
 import { place } from "../pagePlace.ts";
 import { route } from "../pageRoute.ts";
 import { login } from "../pageSession.ts";
@@ -68,7 +69,7 @@ function asStaged(member: Member, index: number): Member {
 }
 
 /** Replays a write or an election in slow motion. */
-function Replay({ now }: { readonly now: ShownServer }): JSX.Element {
+function Replay({ now }: { now: ShownServer }): JSX.Element {
   // A story may have paths that the next reader may not know.
   const player = useMemo(() => new StoryPlayer(isStill), [login.value]);
   useEffect(() => () => player.close(), [player]);
@@ -98,15 +99,7 @@ function Replay({ now }: { readonly now: ShownServer }): JSX.Element {
       <p class="ensemble-sentence" aria-live="polite">
         {player.scene.value?.sentence ?? calmSentence(now)}
       </p>
-      <Stage
-        members={now.members}
-        isNow={told?.isOpen === true}
-        scene={player.scene.value}
-        before={told?.scenes[player.index.value - 1] ?? null}
-        hasArrived={player.hasArrived.value}
-        client={told?.client ?? null}
-        zxid={told?.zxid ?? null}
-      />
+      <Stage members={now.members} player={player} />
       <Steps player={player} />
       <footer>{told === null ? "Showing the current state." : describeReplay(told, now.at)}</footer>
     </section>
@@ -114,7 +107,7 @@ function Replay({ now }: { readonly now: ShownServer }): JSX.Element {
 }
 
 /** Fetches the write that the address names, and says why a story is not the one of the address. */
-function LinkNote({ past }: { readonly past: Signal<PastTxn | null> }): JSX.Element | null {
+function LinkNote({ past }: { past: Signal<PastTxn | null> }): JSX.Element | null {
   const [first, member, at] = route.value.parts;
   if (first === undefined) return null;
   if (first !== "election") {

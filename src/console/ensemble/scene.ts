@@ -18,7 +18,9 @@ export interface Scene {
   readonly afterMs: number | null;
 }
 
-export type Chapter =
+export const emptyScene = { messages: [], tally: null, leader: null, afterMs: null };
+
+type Chapter =
   | "Request"
   | "Forward"
   | "Proposal"
@@ -36,12 +38,10 @@ export type Place = number | "client";
 export interface Message {
   readonly from: Place;
   readonly to: Place;
-  readonly kind: MessageKind;
+  readonly kind: "request" | "proposal" | "ack" | "commit" | "reply" | "vote";
   /** The word on it, as the protocol has it. */
   readonly label: string;
 }
-
-export type MessageKind = "request" | "proposal" | "ack" | "commit" | "reply" | "vote";
 
 /** What a member's card shows below its role. */
 export interface Mark {
@@ -100,8 +100,7 @@ export function quorumOf(voters: number): number {
 
 /** Returns `1`, `1 and 2` or `1, 2 and 3`. */
 export function listed(ids: readonly number[]): string {
-  if (ids.length < 2) return ids.join();
-  return `${ids.slice(0, -1).join(", ")} and ${ids.at(-1)}`;
+  return new Intl.ListFormat("en-GB").format(ids.map(String));
 }
 
 /** Returns a text with a capital letter at its begin. */

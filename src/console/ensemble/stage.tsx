@@ -5,16 +5,7 @@ import type { Member } from "../../core/stats/feedForm.ts";
 import { staged } from "../breaking/stageLink.ts";
 import { formatRole } from "../parts.tsx";
 import { textScale, withText } from "../textScale.ts";
-import {
-  quorumOf,
-  type Mark,
-  type Message,
-  type MessageKind,
-  type Place,
-  type Scene,
-  type Story,
-  type Tally,
-} from "./scene.ts";
+import { quorumOf, type Mark, type Message, type Place, type Scene, type Tally } from "./scene.ts";
 import {
   clientSize,
   messageSize,
@@ -25,22 +16,9 @@ import {
   type Size,
   type StagePlan,
 } from "./stagePlan.ts";
-import { travelMs } from "./storyPlayer.ts";
+import { travelMs, type StoryPlayer } from "./storyPlayer.ts";
 
 const widthMin = 320;
-
-interface StageForm {
-  readonly members: readonly Member[];
-  /** Whether the scene is about the present, and not about the past. */
-  readonly isNow: boolean;
-  readonly scene: Scene | null;
-  /** The scene before, whose marks stay on the cards until the messages arrive. */
-  readonly before: Scene | null;
-  readonly hasArrived: boolean;
-  readonly client: Story["client"];
-  /** Of the transaction that is told. */
-  readonly zxid: string | null;
-}
 
 /** Returns the width of an element, in pixels at the default text size. */
 function useWidth(element: { readonly current: HTMLElement | null }): number {
@@ -59,7 +37,12 @@ function useWidth(element: { readonly current: HTMLElement | null }): number {
 }
 
 /** The diagram of the messages between members. The caption says the same to screen readers. */
-export function Stage({ members, isNow, scene, before, hasArrived, client, zxid }: StageForm): JSX.Element {
+export function Stage({ members, player }: { members: readonly Member[]; player: StoryPlayer }): JSX.Element {
+  // An open story is about the present, and not about the past.
+  const { isOpen: isNow = false, client = null, zxid = null, scenes = [] } = player.told.value ?? {};
+  const [scene, hasArrived] = [player.scene.value, player.hasArrived.value];
+  // The marks of the previous scene stay on the cards until the messages arrive.
+  const before = scenes[player.index.value - 1] ?? null;
   const box = useRef<HTMLDivElement>(null);
   const width = useWidth(box);
   const ids = members.map(({ id }) => id);
@@ -69,9 +52,26 @@ export function Stage({ members, isNow, scene, before, hasArrived, client, zxid 
   const present = ids.filter((id) => roles.get(id) !== "gone" && roles.get(id) !== "unknown");
   const messages = (scene?.messages ?? []).filter(({ to }) => roles.get(Number(to)) !== "gone");
   const tally = scene?.tally ?? null;
+  // The connections: of all members with the leader, or of all with each other while they vote.
+  const links = ids
+    .flatMap((a, i) => ids.slice(i + 1).map((b) => [a, b]))
+    .filter(
+      (pair) =>
+        isCut(pair[0], pair[1]) ||
+        (pair.every((id) => present.includes(id)) && (leader === null || pair.includes(leader))),
+    );
+  const drawLink = (a: Place, b: Place): JSX.Element => {
+    const [one, other] = [boxOf(plan, a), boxOf(plan, b)];
+    const used = scene?.messages.find(({ from, to }) => (from === a && to === b) || (from === b && to === a));
+    const style = isCut(a, b) ? "breaking-cut" : used?.kind;
+    return <line key={`${a} ${b}`} class={style} x1={one.x} y1={one.y} x2={other.x} y2={other.y} />;
+  };
   return (
     <div ref={box} class="ensemble-stage" style={{ height: withText(plan.height) }} aria-hidden="true">
-      <Lines plan={plan} width={width} ids={present} leader={leader} scene={scene} client={client} />
+      <svg class="ensemble-lines" viewBox={`0 0 ${width} ${plan.height}`} preserveAspectRatio="xMinYMin">
+        {links.map(([a, b]) => drawLink(a, b))}
+        {client !== null && drawLink("client", client.at)}
+      </svg>
       {messages.map((message, i) => (
         <MessageFlight
           key={`${scene?.sentence} ${i}`}
@@ -86,10 +86,13 @@ export function Stage({ members, isNow, scene, before, hasArrived, client, zxid 
           key={member.id}
           id={member.id}
           role={roles.get(member.id) ?? member.role}
-          mark={markOf(member.id, scene, before, hasArrived)}
+          mark={
+            (!hasArrived && messages.some(({ to }) => to === member.id) ? before : scene)?.marks.get(
+              member.id,
+            ) ?? {}
+          }
           zxid={zxid}
-          at={plan.members.get(member.id) ?? plan.tally}
-          size={plan.card}
+          box={boxOf(plan, member.id)}
         />
       ))}
       {client !== null && (
@@ -131,51 +134,8 @@ function roleIn(
   return id === leader ? "leader" : "follower";
 }
 
-function markOf(id: number, scene: Scene | null, before: Scene | null, hasArrived: boolean): Mark {
-  const isWaiting = !hasArrived && scene?.messages.some(({ to }) => to === id) === true;
-  return (isWaiting ? before : scene)?.marks.get(id) ?? {};
-}
-
-interface LinesForm {
-  readonly plan: StagePlan;
-  readonly width: number;
-  /** Those that are there. */
-  readonly ids: readonly number[];
-  readonly leader: number | null;
-  readonly scene: Scene | null;
-  readonly client: Story["client"];
-}
-
-/** The connections: of all members with the leader, or of all with each other while they vote. */
-function Lines({ plan, width, ids, leader, scene, client }: LinesForm): JSX.Element {
-  const everyId = [...plan.members.keys()];
-  const pairs = everyId.flatMap((a, i) => everyId.slice(i + 1).map((b) => [a, b] as const));
-  const isCut = ([a, b]: readonly [Place, Place]): boolean =>
-    staged.value?.members[Number(a) - 1]?.cutFrom.includes(Number(b)) === true;
-  const lines = pairs.filter(
-    (pair) =>
-      isCut(pair) || (pair.every((id) => ids.includes(id)) && (leader === null || pair.includes(leader))),
-  );
-  const all = client === null ? lines : [...lines, ["client", client.at] as const];
-  const isUsed = ([a, b]: readonly [Place, Place]): MessageKind | undefined =>
-    scene?.messages.find(({ from, to }) => (from === a && to === b) || (from === b && to === a))?.kind;
-  return (
-    <svg class="ensemble-lines" viewBox={`0 0 ${width} ${plan.height}`} preserveAspectRatio="xMinYMin">
-      {all.map((pair) => {
-        const [from, to] = pair.map((place) => boxOf(plan, place));
-        return (
-          <line
-            key={pair.join()}
-            class={isCut(pair) ? "breaking-cut" : (isUsed(pair) ?? "")}
-            x1={from.x}
-            y1={from.y}
-            x2={to.x}
-            y2={to.y}
-          />
-        );
-      })}
-    </svg>
-  );
+function isCut(a: Place, b: Place): boolean {
+  return staged.value?.members[Number(a) - 1]?.cutFrom.includes(Number(b)) === true;
 }
 
 interface MemberCardForm {
@@ -184,16 +144,15 @@ interface MemberCardForm {
   readonly mark: Mark;
   /** Of the transaction that the mark is about. */
   readonly zxid: string | null;
-  readonly at: Point;
-  readonly size: Size;
+  readonly box: Point & Size;
 }
 
 /** A member on the stage: its number, its role, and what it has of the write, or for whom it votes. */
-function MemberCard({ id, role, mark, zxid, at, size }: MemberCardForm): JSX.Element {
+function MemberCard({ id, role, mark, zxid, box }: MemberCardForm): JSX.Element {
   // A lone server has the id 0.
   const isPaused = staged.value?.members[Math.max(id, 1) - 1]?.state === "paused";
   return (
-    <div class={`ensemble-member ${role}`} style={placed(at, size)}>
+    <div class={`ensemble-member ${role}`} style={placed(box, box)}>
       <div class="ensemble-name">
         <b>{id}</b>
         {isPaused ? "paused" : formatRole(role)}
@@ -225,21 +184,21 @@ interface MessageFlightForm {
 function MessageFlight({ message, from, to, meetsAnother }: MessageFlightForm): JSX.Element {
   const place = useRef<HTMLDivElement>(null);
   const size = messageSize(message.label);
-  const way = wayBetween(from, to, size, meetsAnother);
+  const [start, end] = wayBetween(from, to, size, meetsAnother);
   useLayoutEffect(() => {
     if (isStill()) return;
     // The compositor moves it by itself, without a layout.
     place.current?.animate(
       [
-        { transform: placed(way.from, size).transform, opacity: 0 },
+        { transform: placed(start, size).transform, opacity: 0 },
         { opacity: 1, offset: 0.15 },
-        { transform: placed(way.to, size).transform, opacity: 1 },
+        { transform: placed(end, size).transform, opacity: 1 },
       ],
       { duration: travelMs, easing: "cubic-bezier(0.45, 0, 0.25, 1)" },
     );
   }, []);
   return (
-    <div ref={place} class={`ensemble-message ${message.kind}`} style={placed(way.to, size)}>
+    <div ref={place} class={`ensemble-message ${message.kind}`} style={placed(end, size)}>
       {message.label}
     </div>
   );
@@ -253,7 +212,7 @@ export function isStill(): boolean {
 const tallySize = { width: 200, height: 56 };
 
 /** How many say yes: a dot for each voter, filled for each yes, and a word once they are a majority. */
-function TallyDots({ tally, at }: { readonly tally: Tally; readonly at: Point }): JSX.Element {
+function TallyDots({ tally, at }: { tally: Tally; at: Point }): JSX.Element {
   const { yes, voters, what } = tally;
   const isEnough = yes >= quorumOf(voters);
   return (

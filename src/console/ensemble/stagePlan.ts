@@ -38,11 +38,6 @@ export function stagePlan(width: number, ids: readonly number[]): StagePlan {
   return width < narrowBelow ? narrowPlan(width, ids) : widePlan(width, ids);
 }
 
-/** Returns the angle of a place on the ellipse. Half of a gap is below the middle. */
-function angleOf(place: number, places: number): number {
-  return Math.PI / 2 + ((place + 0.5) * 2 * Math.PI) / places;
-}
-
 function widePlan(width: number, ids: readonly number[]): StagePlan {
   const isCrowded = ids.length > 5;
   const card = { width: isCrowded ? 184 : 236, height: 76 };
@@ -54,7 +49,8 @@ function widePlan(width: number, ids: readonly number[]): StagePlan {
   };
   const members = new Map<number, Point>();
   for (const [i, id] of ids.entries()) {
-    const angle = angleOf(i, ids.length);
+    // Half of a gap is below the middle.
+    const angle = Math.PI / 2 + ((i + 0.5) * 2 * Math.PI) / ids.length;
     members.set(id, {
       x: Math.round(middle.x + radius.x * Math.cos(angle)),
       y: Math.round(middle.y + radius.y * Math.sin(angle)),
@@ -88,28 +84,22 @@ export function messageSize(label: string): Size {
   return { width: 22 + label.length * 7.2, height: messageHeight };
 }
 
-/** A way across the stage, from the edge of one card to the edge of another. */
-export interface Way {
-  readonly from: Point;
-  readonly to: Point;
-}
-
 /**
- * Returns the way of a message between two cards, such that it lies beside them and never on them. Where
- * another one comes the other way, both keep to the right, like cars.
+ * Returns the ends of the way of a message between two cards, so that it lies beside them and
+ * never on them. Where another one comes the other way, both keep to the right, like cars.
  */
-export function wayBetween(from: Point & Size, to: Point & Size, message: Size, meetsAnother: boolean): Way {
+export function wayBetween(
+  from: Point & Size,
+  to: Point & Size,
+  message: Size,
+  meetsAnother: boolean,
+): Point[] {
   const length = Math.hypot(to.x - from.x, to.y - from.y);
   const lane = meetsAnother ? 15 : 0;
-  const aside = { x: (-(to.y - from.y) / length) * lane, y: ((to.x - from.x) / length) * lane };
-  return {
-    from: shifted(edgeOf(from, to, message), aside),
-    to: shifted(edgeOf(to, from, message), aside),
-  };
-}
-
-function shifted(point: Point, by: Point): Point {
-  return { x: point.x + by.x, y: point.y + by.y };
+  return [edgeOf(from, to, message), edgeOf(to, from, message)].map(({ x, y }) => ({
+    x: x - ((to.y - from.y) / length) * lane,
+    y: y + ((to.x - from.x) / length) * lane,
+  }));
 }
 
 /** Returns the point nearest to a card, on the line to another one, where a message does not touch it. */

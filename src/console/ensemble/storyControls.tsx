@@ -15,33 +15,29 @@ interface StoryControlsForm {
 export function StoryControls({ player, titles }: StoryControlsForm): JSX.Element {
   const told = player.told.value;
   const index = player.index.value;
-  const isPlaying = player.isPlaying.value;
-  const stepButton = (label: string, icon: string, target: number): JSX.Element => (
+  const iconButton = (label: string, icon: string, isIdle: boolean, onClick: () => void): JSX.Element => (
     <button
       type="button"
       class="icon"
       aria-label={label}
-      aria-disabled={told?.scenes[target] === undefined}
-      onClick={() => player.stepTo(target)}
+      aria-disabled={isIdle}
+      onClick={() => isIdle || onClick()}
     >
       <Icon path={icon} />
     </button>
   );
+  const stepButton = (label: string, icon: string, target: number): JSX.Element =>
+    iconButton(label, icon, told?.scenes[target] === undefined, () => player.stepTo(target));
+  const [label, icon] = player.isPlaying.value
+    ? ["Pause", "M7.5 5v10M12.5 5v10"]
+    : ["Play", "m7 4.5 8 5.5-8 5.5z"];
   return (
     <header>
       <h2>Replay</h2>
       <MissedElection player={player} titles={titles} />
       <StoryChoice player={player} titles={titles} />
       {stepButton("Previous step", "m12 5-5 5 5 5", index - 1)}
-      <button
-        type="button"
-        class="icon"
-        aria-label={isPlaying ? "Pause" : "Play"}
-        onClick={() => told !== null && player.toggle()}
-        aria-disabled={told === null}
-      >
-        <Icon path={isPlaying ? "M7.5 5v10M12.5 5v10" : "m7 4.5 8 5.5-8 5.5z"} />
-      </button>
+      {iconButton(label, icon, told === null, () => player.toggle())}
       {stepButton("Next step", "m8 5 5 5-5 5", index + 1)}
       <button
         type="button"
@@ -57,7 +53,7 @@ export function StoryControls({ player, titles }: StoryControlsForm): JSX.Elemen
 }
 
 /** The way through the story, with the real times. */
-export function Steps({ player }: { readonly player: StoryPlayer }): JSX.Element {
+export function Steps({ player }: { player: StoryPlayer }): JSX.Element {
   const index = player.index.value;
   const scenes = player.told.value?.scenes ?? [];
   return (

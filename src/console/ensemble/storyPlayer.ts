@@ -1,5 +1,5 @@
-import { batch, computed, signal, type ReadonlySignal } from "@preact/signals";
-import type { Scene, Story, StoryTitle } from "./scene.ts";
+import { batch, computed, signal } from "@preact/signals";
+import type { Story, StoryTitle } from "./scene.ts";
 
 /** How long a message travels. */
 export const travelMs = 1100;
@@ -13,11 +13,11 @@ const freshMs = 20_000;
 const staysMs = 60_000;
 
 /** Tells whether a story has to say when it was. */
-export function isPast(title: Pick<StoryTitle, "heardMs">): boolean {
+function isPast(title: StoryTitle): boolean {
   return ageMs(title) > freshMs;
 }
 
-function ageMs({ heardMs }: Pick<StoryTitle, "heardMs">): number {
+function ageMs({ heardMs }: StoryTitle): number {
   return performance.now() - heardMs;
 }
 
@@ -32,23 +32,16 @@ export interface Told extends Story {
  * story or steps through it.
  */
 export class StoryPlayer {
-  readonly #told = signal<Told | null>(null);
-  readonly #index = signal(0);
-  readonly #isPlaying = signal(true);
-  readonly #isLive = signal(true);
-  readonly #hasArrived = signal(true);
-  readonly told: ReadonlySignal<Told | null> = this.#told;
+  readonly told = signal<Told | null>(null);
   /** Which of its scenes is shown, from 0 on. */
-  readonly index: ReadonlySignal<number> = this.#index;
-  readonly scene: ReadonlySignal<Scene | null> = computed(
-    () => this.#told.value?.scenes[this.#index.value] ?? null,
-  );
+  readonly index = signal(0);
+  readonly scene = computed(() => this.told.value?.scenes[this.index.value] ?? null);
   /** Whether it goes on by itself. */
-  readonly isPlaying: ReadonlySignal<boolean> = this.#isPlaying;
+  readonly isPlaying = signal(true);
   /** Whether it goes on to what happens next. */
-  readonly isLive: ReadonlySignal<boolean> = this.#isLive;
+  readonly isLive = signal(true);
   /** Whether the messages of the scene have arrived. */
-  readonly hasArrived: ReadonlySignal<boolean> = this.#hasArrived;
+  readonly hasArrived = signal(true);
   #offered: readonly StoryTitle[] = [];
   #timer: ReturnType<typeof setTimeout> | undefined;
   #arrival: ReturnType<typeof setTimeout> | undefined;
@@ -68,20 +61,20 @@ export class StoryPlayer {
   /** Takes what can be told, oldest first. What is told at the moment may have grown. */
   offer(titles: readonly StoryTitle[]): void {
     this.#offered = titles;
-    const told = this.#told.peek();
+    const told = this.told.peek();
     const same = told?.isOpen === true ? titles.find(({ key }) => key === told.title.key) : undefined;
-    if (same !== undefined) this.#told.value = { ...same.tell(), title: same };
+    if (same !== undefined) this.told.value = { ...same.tell(), title: same };
     this.#forgetPast();
     const next = this.#next();
-    if (this.#isPlaying.peek() && this.#isLive.peek() && next !== undefined && this.#givesWayTo(next))
+    if (this.isPlaying.peek() && this.isLive.peek() && next !== undefined && this.#givesWayTo(next))
       this.#begin(next);
     else if (this.#isRead) this.#goOn();
   }
 
   /** While it is live, a story that has ended long ago makes room for how things are. */
   #forgetPast(): void {
-    const told = this.#told.peek();
-    if (told === null || told.isOpen || !this.#isLive.peek() || !this.#isPlaying.peek()) return;
+    const told = this.told.peek();
+    if (told === null || told.isOpen || !this.isLive.peek() || !this.isPlaying.peek()) return;
     if (this.#isRead && ageMs(told.title) > staysMs) this.#forget();
   }
 
@@ -89,50 +82,49 @@ export class StoryPlayer {
     this.close();
     this.#isRead = true;
     batch(() => {
-      this.#told.value = null;
-      this.#index.value = 0;
+      this.told.value = null;
+      this.index.value = 0;
     });
   }
 
   #givesWayTo({ kind }: StoryTitle): boolean {
     if (this.#isChosen && !this.#isRead) return false;
-    const told = this.#told.peek()?.title;
+    const told = this.told.peek()?.title;
     if (told === undefined) return true;
     return (kind === "election" && told.kind !== "election") || (kind !== "session" && this.#isFirst);
   }
 
   /** Tells one story to its end. After it comes what happens then, unless the story is an old one. */
   choose(title: StoryTitle): void {
-    this.#isLive.value = !isPast(title);
-    this.#isPlaying.value = true;
+    this.isLive.value = !isPast(title);
+    this.isPlaying.value = true;
     this.#begin(title);
     this.#isChosen = true;
   }
 
   /** Goes to a scene and waits there. */
   stepTo(index: number): void {
-    if (this.#told.peek()?.scenes[index] === undefined) return;
-    this.#isPlaying.value = false;
-    this.#isLive.value = false;
+    if (this.told.peek()?.scenes[index] === undefined) return;
+    this.isPlaying.value = false;
+    this.isLive.value = false;
     this.#show(index);
   }
 
   /** Waits, or goes on. A story at its end begins again. */
   toggle(): void {
-    this.#isPlaying.value = !this.#isPlaying.peek();
-    if (!this.#isPlaying.peek()) return;
-    const isAtEnd = this.#index.peek() >= (this.#told.peek()?.scenes.length ?? 0) - 1;
-    if (isAtEnd && !this.#isLive.peek()) this.#show(0);
+    this.isPlaying.value = !this.isPlaying.peek();
+    if (!this.isPlaying.peek()) return;
+    if (this.#isAtEnd && !this.isLive.peek()) this.#show(0);
     else if (this.#isRead) this.#goOn();
   }
 
   /** Goes to what happens now, and to what happens next from then on. */
   followLive(): void {
-    this.#isLive.value = true;
-    this.#isPlaying.value = true;
+    this.isLive.value = true;
+    this.isPlaying.value = true;
     const newest = this.#next();
     if (newest !== undefined) return this.#begin(newest);
-    const told = this.#told.peek();
+    const told = this.told.peek();
     if (told !== null && !told.isOpen && isPast(told.title)) this.#forget();
     else if (this.#isRead) this.#goOn();
   }
@@ -143,25 +135,29 @@ export class StoryPlayer {
     clearTimeout(this.#arrival);
   }
 
+  get #isAtEnd(): boolean {
+    return this.told.peek()?.scenes[this.index.peek() + 1] === undefined;
+  }
+
   #begin(title: StoryTitle): void {
-    this.#isFirst = this.#told.peek() === null;
+    this.#isFirst = this.told.peek() === null;
     this.#isChosen = false;
-    this.#told.value = { ...title.tell(), title };
+    this.told.value = { ...title.tell(), title };
     this.#show(0);
   }
 
   #show(index: number): void {
     this.close();
-    const scene = this.#told.peek()?.scenes[index];
+    const scene = this.told.peek()?.scenes[index];
     if (scene === undefined) return;
     const moves = scene.messages.length > 0 && !this.#isStill();
     batch(() => {
-      this.#index.value = index;
-      this.#hasArrived.value = !moves;
+      this.index.value = index;
+      this.hasArrived.value = !moves;
     });
-    if (moves) this.#arrival = setTimeout(() => (this.#hasArrived.value = true), travelMs);
-    const isLast = index === (this.#told.peek()?.scenes.length ?? 0) - 1;
-    const readMs = Math.max(sceneMsMin, scene.sentence.length * readingMsPerLetter) + (isLast ? restMs : 0);
+    if (moves) this.#arrival = setTimeout(() => (this.hasArrived.value = true), travelMs);
+    const readMs =
+      Math.max(sceneMsMin, scene.sentence.length * readingMsPerLetter) + (this.#isAtEnd ? restMs : 0);
     this.#isRead = false;
     this.#timer = setTimeout(() => {
       this.#isRead = true;
@@ -170,18 +166,16 @@ export class StoryPlayer {
   }
 
   #goOn(): void {
-    if (!this.#isPlaying.peek()) return;
-    const told = this.#told.peek();
-    if (told !== null && this.#index.peek() < told.scenes.length - 1)
-      return this.#show(this.#index.peek() + 1);
-    if (!this.#isLive.peek() || told?.isOpen === true) return;
+    if (!this.isPlaying.peek()) return;
+    if (!this.#isAtEnd) return this.#show(this.index.peek() + 1);
+    if (!this.isLive.peek() || this.told.peek()?.isOpen) return;
     const next = this.#next();
     if (next !== undefined) this.#begin(next);
   }
 
   /** An election is rare, so it comes first. A change of a znode says more than the begin of a session. */
   #next(): StoryTitle | undefined {
-    const present = this.#told.peek()?.title;
+    const present = this.told.peek()?.title;
     if (present === undefined) {
       const now = this.#offered.filter((title) => !isPast(title));
       return now.findLast(({ kind }) => kind !== "session") ?? now.at(-1);

@@ -1,12 +1,13 @@
 import type { JSX } from "preact";
 import { useEffect } from "preact/hooks";
 import { EnsembleChoice, GatewayNote } from "../gateway/gatewayNote.tsx";
+import { LeftOut } from "../gateway/serversView.tsx";
 import { OutageNote } from "../outage/outageNote.tsx";
 import { server } from "../pageFeed.ts";
 import { place } from "../pagePlace.ts";
 import { hrefOf, route } from "../pageRoute.ts";
 import { Icon, RoleBadge } from "../parts.tsx";
-import { gatewayViews, views, type View } from "../viewTable.ts";
+import { gatewayViews, views } from "../viewTable.ts";
 import { LoginButton } from "./loginButton.tsx";
 import { ThemeButton } from "./themeButton.tsx";
 
@@ -22,7 +23,16 @@ export function ConsoleFrame(): JSX.Element {
     <>
       <header class="frame-header">
         <ServerName />
-        <Navigation shown={all.filter(({ isLeftOut }) => !isLeftOut)} chosen={view} />
+        <nav class="frame-navigation" aria-label="Views">
+          {all
+            .filter(({ Body }) => Body !== LeftOut)
+            .map(({ name, title }) => (
+              <a key={name} href={hrefOf(name)} aria-current={name === view.name ? "page" : undefined}>
+                {title}
+              </a>
+            ))}
+        </nav>
+
         <div class="frame-tools">
           <LoginButton />
           <ThemeButton />
@@ -51,23 +61,5 @@ function ServerName(): JSX.Element {
       {now !== null && <RoleBadge role={now.role} />}
       {isReadOnly && <span class="badge">read-only console</span>}
     </div>
-  );
-}
-
-function Navigation({
-  shown,
-  chosen,
-}: {
-  readonly shown: readonly View[];
-  readonly chosen: View;
-}): JSX.Element {
-  return (
-    <nav class="frame-navigation" aria-label="Views">
-      {shown.map(({ name, title }) => (
-        <a key={name} href={hrefOf(name)} aria-current={name === chosen.name ? "page" : undefined}>
-          {title}
-        </a>
-      ))}
-    </nav>
   );
 }

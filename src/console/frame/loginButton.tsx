@@ -4,6 +4,7 @@ import { DialogBox } from "../dialogBox.tsx";
 import { nameText } from "../nameText.ts";
 import { place } from "../pagePlace.ts";
 import { login, logIn, logOut } from "../pageSession.ts";
+import { LoginFields } from "../parts.tsx";
 
 /** Logs the page's session in, by the scheme `digest`, and out. */
 export function LoginButton(): JSX.Element {
@@ -29,14 +30,7 @@ export function LoginButton(): JSX.Element {
             Authenticate with the digest scheme. The credentials are kept only in this tab
             {ensemble === undefined ? "" : ` and sent only to ${ensemble}`}.
           </p>
-          <label>
-            Username
-            <input name="name" required autocomplete="username" />
-          </label>
-          <label>
-            Password
-            <input name="password" type="password" autocomplete="current-password" />
-          </label>
+          <LoginFields />
         </DialogBox>
       )}
     </>

@@ -37,7 +37,7 @@ function currentStatus(): [tone: "good" | "neutral" | "warning" | "bad", title: 
 }
 
 /** Leads to the same view of each other ensemble. Each has a page of its own, so no login goes along. */
-export function EnsembleChoice({ gateway }: { readonly gateway: GatewayPlace }): JSX.Element | null {
+export function EnsembleChoice({ gateway }: { gateway: GatewayPlace }): JSX.Element | null {
   if (gateway.ensembles.length < 2) return null;
   const { view } = route.value;
   const own = Number(location.pathname.split("/").at(-2));

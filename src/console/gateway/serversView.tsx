@@ -1,6 +1,6 @@
 import { useSignal } from "@preact/signals";
-import type { JSX } from "preact";
-import { surveyWords, type Survey, type WordAnswer } from "../../core/stats/surveyForm.ts";
+import type { JSX, TargetedSubmitEvent } from "preact";
+import { surveyWords, type WordAnswer } from "../../core/stats/surveyForm.ts";
 import { errorText } from "../../core/thrown.ts";
 import { place, readJson } from "../pagePlace.ts";
 import { RoleBadge, Table } from "../parts.tsx";
@@ -37,7 +37,27 @@ export function ServersView(): JSX.Element | null {
           <h2>Servers</h2>
           <span class="faint">As of {clockTime(now.at)}</span>
         </header>
-        <ServerTable servers={now.servers} />
+        <Table label="Ensemble" heads={["Server", "Role", ...columns.map(([head]) => head)]}>
+          {now.servers.map(({ address, id, role, silence, facts }, i) => (
+            <tr key={i}>
+              <th scope="row">
+                {address}
+                {id !== undefined && ` (member ${id})`}
+              </th>
+              <td>
+                <RoleBadge role={role} />
+              </td>
+              {facts["Mode"] === undefined ? (
+                <td colSpan={columns.length}>
+                  {silence?.why ?? (role === "looking" ? "not serving requests" : "srvr is not allowed")}
+                </td>
+              ) : (
+                columns.map(([head, name]) => <td key={head}>{facts[name]?.split(/[-,]/)[0] ?? "–"}</td>)
+              )}
+            </tr>
+          ))}
+        </Table>
+
         <footer>
           {logins.length > 0 && <p>{`Credentials from the command line: ${logins.join(", ")}.`}</p>}
           {leftOut}
@@ -56,38 +76,12 @@ export function ServersView(): JSX.Element | null {
   );
 }
 
-function ServerTable({ servers }: Pick<Survey, "servers">): JSX.Element {
-  return (
-    <Table label="Ensemble" heads={["Server", "Role", ...columns.map(([head]) => head)]}>
-      {servers.map(({ address, id, role, silence, facts }, i) => (
-        <tr key={i}>
-          <th scope="row">
-            {address}
-            {id !== undefined && ` (member ${id})`}
-          </th>
-          <td>
-            <RoleBadge role={role} />
-          </td>
-          {facts["Mode"] === undefined ? (
-            <td colSpan={columns.length}>
-              {silence?.why ?? (role === "looking" ? "not serving requests" : "srvr is not allowed")}
-            </td>
-          ) : (
-            columns.map(([head, name]) => <td key={head}>{facts[name]?.split(/[-,]/)[0] ?? "–"}</td>)
-          )}
-        </tr>
-      ))}
-    </Table>
-  );
-}
-
 /** Asks one server a four-letter word. One that does not allow it says so itself. */
-function WordForm({ addresses }: { readonly addresses: readonly string[] }): JSX.Element {
+function WordForm({ addresses }: { addresses: readonly string[] }): JSX.Element {
   const answer = useSignal("");
-  const submit = async (event: SubmitEvent): Promise<void> => {
+  const submit = async (event: TargetedSubmitEvent<HTMLFormElement>): Promise<void> => {
     event.preventDefault();
-    if (!(event.target instanceof HTMLFormElement)) return;
-    const form = new FormData(event.target);
+    const form = new FormData(event.currentTarget);
     const asked = { server: String(form.get("server")), word: String(form.get("word")) };
     const text = await readJson<WordAnswer>(`word.json?${new URLSearchParams(asked)}`).then(
       (found) => found.text,

@@ -1,6 +1,6 @@
 import type { JSX } from "preact";
 import { ensemble, reports } from "../leaderFeed.ts";
-import { isLeaderless, silentSince } from "../pageFeed.ts";
+import { silentSince } from "../pageFeed.ts";
 import { connection } from "../pageSession.ts";
 import { StatusBar } from "../parts.tsx";
 import { clockTime } from "../timeWords.ts";
@@ -40,7 +40,8 @@ function currentStatus(): Status {
   if (status !== null && (status.tone === "bad" || own?.search !== undefined)) return status;
   if (session.state === "read-only")
     return { tone: "warning", title: "Read-only.", text: `${name} has no quorum. Its data may be stale.` };
-  if (session.state === "lost" && !isLeaderless.value) {
+  // A member without a leader responds, but gives no sessions.
+  if (session.state === "lost" && own?.role !== "looking" && own?.role !== "read-only") {
     const text = [`Retrying: ${session.why}`, ...(own === null ? [] : listConcerns(own))].join("; ");
     return { tone: "warning", title: "No connection.", text: `${text}.` };
   }

@@ -1,4 +1,4 @@
-import { signal, type ReadonlySignal } from "@preact/signals";
+import { signal } from "@preact/signals";
 import { errorText } from "../../core/thrown.ts";
 import type { AskSessions, SessionRow, SessionsAnswer } from "../../core/stats/feedForm.ts";
 
@@ -30,15 +30,12 @@ type Asker = (question: Omit<AskSessions, "ask" | "what">) => Promise<SessionsAn
 
 /** Reads the sessions of the server, again and again while a view shows them. */
 export class SessionReader {
-  readonly #list = signal<SessionList | null>(null);
-  readonly #error = signal<string | null>(null);
   /** Null until the server has answered. */
-  readonly list: ReadonlySignal<SessionList | null> = this.#list;
-  readonly error: ReadonlySignal<string | null> = this.#error;
+  readonly list = signal<SessionList | null>(null);
+  readonly error = signal<string | null>(null);
   readonly #ask: Asker;
-  #isOpen = false;
-  #filter = "";
-  #generation = 0;
+  /** The current reading. An earlier one ends when it finds that it was replaced. */
+  #run: { readonly filter: string } | null = null;
   #timer: ReturnType<typeof setTimeout> | undefined;
 
   constructor(ask: Asker) {
@@ -47,43 +44,47 @@ export class SessionReader {
 
   /** Reads the sessions, those with a part of their id or address if there are more than the page keeps. */
   read(filter: string): void {
-    const { value: list } = this.#list;
-    const next = list !== null && knows(list, filter) ? list.filter : filter;
-    if (this.#isOpen && next === this.#filter) return;
-    this.#isOpen = true;
-    this.#filter = next;
-    clearTimeout(this.#timer);
-    const generation = ++this.#generation;
-    if (list === null) void this.#read(generation);
-    else this.#timer = setTimeout(() => void this.#read(generation), typingMs);
+    const list = this.list.value;
+    const run = { filter: list !== null && knows(list, filter) ? list.filter : filter };
+    if (run.filter === this.#run?.filter) return;
+    this.close();
+    this.#run = run;
+    if (list === null) void this.#read(run);
+    else this.#timer = setTimeout(() => void this.#read(run), typingMs);
   }
 
   close(): void {
-    this.#isOpen = false;
-    this.#generation++;
+    this.#run = null;
     clearTimeout(this.#timer);
   }
 
-  async #read(generation: number): Promise<void> {
-    clearTimeout(this.#timer);
-    const wasLost = this.#error.value !== null;
+  async #read(run: { readonly filter: string }): Promise<void> {
+    const { filter } = run;
+    const wasLost = this.error.value !== null;
+    const byId = new Map<string, SessionRow>();
     try {
-      for await (const list of pagesOf(this.#ask, this.#filter)) {
-        if (generation !== this.#generation) return;
+      for (let from = 0; ; from += pageSize) {
+        const { sessions, matching, total } = await this.#ask({ from, count: pageSize, filter });
+        if (run !== this.#run) return;
+        // Sessions come and go between two answers, which may move one into the next page.
+        for (const row of sessions) byId.set(row.id, row);
+        const isWhole = sessions.length === 0 || from + pageSize >= Math.min(matching, sessionsMax);
         // The first rows are there at once; later on, a table that shrinks and grows would be of no use.
-        if (list.isWhole || this.#list.value === null) this.#list.value = list;
-        if (!list.isWhole) await new Promise((resolve) => setTimeout(resolve, pauseMs));
+        if (isWhole || this.list.value === null)
+          this.list.value = { filter, rows: [...byId.values()], at: Date.now(), matching, total };
+        if (isWhole) break;
+        await new Promise((resolve) => setTimeout(resolve, pauseMs));
         // Whoever has left or typed on in the pause needs no further page.
-        if (generation !== this.#generation) return;
+        if (run !== this.#run) return;
       }
-      this.#error.value = null;
+      this.error.value = null;
     } catch (error) {
-      if (generation !== this.#generation) return;
-      this.#error.value = errorText(error);
+      if (run !== this.#run) return;
+      this.error.value = errorText(error);
     }
     // After an outage, clients are still on their way back.
-    const pause = this.#error.value === null && !wasLost ? refreshMs : retryMs;
-    this.#timer = setTimeout(() => void this.#read(generation), pause);
+    const pause = this.error.value === null && !wasLost ? refreshMs : retryMs;
+    this.#timer = setTimeout(() => void this.#read(run), pause);
   }
 }
 
@@ -117,20 +118,4 @@ export function withOthers(
         byId.set(row.id, { ...row, state: "away", via });
     }
   return [...byId.values()];
-}
-
-/** Reads page after page. Each list has all rows so far. */
-async function* pagesOf(
-  ask: Asker,
-  filter: string,
-): AsyncGenerator<SessionList & { readonly isWhole: boolean }> {
-  const byId = new Map<string, SessionRow>();
-  for (let from = 0; ; from += pageSize) {
-    const { sessions, matching, total } = await ask({ from, count: pageSize, filter });
-    // Sessions come and go between two answers, which may move one into the next page.
-    for (const row of sessions) byId.set(row.id, row);
-    const isWhole = sessions.length === 0 || from + pageSize >= Math.min(matching, sessionsMax);
-    yield { filter, rows: [...byId.values()], at: Date.now(), matching, total, isWhole };
-    if (isWhole) return;
-  }
 }

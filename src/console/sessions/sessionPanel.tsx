@@ -1,7 +1,7 @@
 import type { JSX } from "preact";
 import { useLayoutEffect, useRef } from "preact/hooks";
 import { clockTime, formatStale, numberText, shortMs } from "../timeWords.ts";
-import type { SessionAnswer, SessionMoment } from "../../core/stats/feedForm.ts";
+import type { SessionMoment } from "../../core/stats/feedForm.ts";
 import { nameText } from "../nameText.ts";
 import { ownFeed } from "../pageFeed.ts";
 import { hrefOf, hrefOfZnode } from "../pageRoute.ts";
@@ -12,7 +12,7 @@ import { stateText } from "./sessionTable.tsx";
 const refreshMs = 1000;
 
 /** One session: what it holds, and what has happened to it. */
-export function SessionPanel({ id }: { readonly id: string }): JSX.Element {
+export function SessionPanel({ id }: { id: string }): JSX.Element {
   const all = useAnswers("session", { id }, refreshMs);
   const own = all.find(({ feed }) => feed === ownFeed);
   const fresh = all.filter(({ answer, error }) => answer !== null && error === null);
@@ -21,10 +21,14 @@ export function SessionPanel({ id }: { readonly id: string }): JSX.Element {
     fresh.find(({ answer }) => answer?.session.state === "connected") ??
     fresh.find(({ answer }) => answer?.session.address !== undefined) ??
     (own?.error === null ? own : (fresh.at(0) ?? own));
-  const { answer = null, at = 0, error = null } = best ?? {};
+  const { id: via = 0, answer = null, at = 0, error = null } = best ?? {};
+  const session = answer?.session;
+  const ephemeralPaths = (own?.answer ?? answer)?.ephemeralPaths ?? [];
+  const more = (session?.ephemerals ?? 0) - ephemeralPaths.length;
   const moments = all.flatMap(({ id: member, answer: told }) =>
-    (told?.timeline ?? []).map((moment) => ({ ...moment, ...(all.length > 1 ? { member } : {}) })),
+    (told?.timeline ?? []).map((moment) => (all.length > 1 ? { ...moment, member } : moment)),
   );
+  const timeline = inOrder(moments);
   const panel = useRef<HTMLElement>(null);
   useLayoutEffect(() => () => leave(panel.current, id), []);
   return (
@@ -36,12 +40,41 @@ export function SessionPanel({ id }: { readonly id: string }): JSX.Element {
         </a>
       </header>
       {error !== null && <p class="note warning">{formatStale(error, answer === null ? null : at)}</p>}
-      {answer !== null && (
-        <SessionFacts
-          answer={{ ...answer, ephemeralPaths: own?.answer?.ephemeralPaths ?? answer.ephemeralPaths }}
-          via={best === own ? undefined : best?.id}
-          timeline={inOrder(moments)}
-        />
+      {answer && session && (
+        <>
+          <dl class="facts">
+            <dt>State</dt>
+            <dd>
+              {stateText(best !== own && session.state === "connected" ? { state: "away", via } : session)}
+            </dd>
+            <dt>Client</dt>
+            <dd>{session.address ?? "unknown"}</dd>
+            <dt>Timeout</dt>
+            <dd>{session.timeoutMs === 0 ? "unknown" : shortMs(session.timeoutMs)}</dd>
+            <dt>Ephemerals</dt>
+            <dd>
+              {session.ephemerals === 0 && "none"}
+              {ephemeralPaths.map((path) => (
+                <a key={path} class="mono" href={hrefOfZnode(path)}>
+                  {nameText(path)}
+                </a>
+              ))}
+              {more > 0 && `${ephemeralPaths.length > 0 ? "and " : ""}${numberText(more)} more`}
+            </dd>
+          </dl>
+          <h3>Timeline</h3>
+          {session.state === "away" && <p class="faint">Activity on other members may be missing.</p>}
+          <ol class="sessions-moments" aria-label="Timeline">
+            {timeline.toReversed().map((moment, i) => (
+              <Moment key={timeline.length - i} moment={moment} />
+            ))}
+          </ol>
+          {!timeline.some(({ event }) => event === "created") && (
+            <p class="faint">
+              Events before {clockTime(answer.notedSince)} were not recorded, because no console was open.
+            </p>
+          )}
+        </>
       )}
     </aside>
   );
@@ -62,61 +95,9 @@ function inOrder(moments: readonly MemberMoment[]): MemberMoment[] {
 /** Gives the keyboard back to the session's row, if it is in the panel that goes. */
 function leave(panel: HTMLElement | null, id: string): void {
   if (panel?.contains(document.activeElement) !== true) return;
-  const links = document.querySelectorAll<HTMLElement>('[aria-label="Sessions"] td a');
-  Array.from(links)
-    .find((link) => link.textContent === id)
+  document
+    .querySelector<HTMLElement>(`td a[href="${hrefOf("sessions", [id])}"]`)
     ?.focus({ preventScroll: true });
-}
-
-interface SessionFactsForm {
-  readonly answer: SessionAnswer;
-  /** The member that has answered, unless it is the page's own. */
-  readonly via: number | undefined;
-  readonly timeline: readonly MemberMoment[];
-}
-
-function SessionFacts({
-  answer: { session, notedSince, ephemeralPaths },
-  via,
-  timeline,
-}: SessionFactsForm): JSX.Element {
-  const more = session.ephemerals - ephemeralPaths.length;
-  return (
-    <>
-      <dl class="sessions-facts">
-        <dt>State</dt>
-        <dd>
-          {stateText(via !== undefined && session.state === "connected" ? { state: "away", via } : session)}
-        </dd>
-        <dt>Client</dt>
-        <dd>{session.address ?? "unknown"}</dd>
-        <dt>Timeout</dt>
-        <dd>{session.timeoutMs === 0 ? "unknown" : shortMs(session.timeoutMs)}</dd>
-        <dt>Ephemerals</dt>
-        <dd>
-          {session.ephemerals === 0 && "none"}
-          {ephemeralPaths.map((path) => (
-            <a key={path} class="mono" href={hrefOfZnode(path)}>
-              {nameText(path)}
-            </a>
-          ))}
-          {more > 0 && `${ephemeralPaths.length > 0 ? "and " : ""}${numberText(more)} more`}
-        </dd>
-      </dl>
-      <h3>Timeline</h3>
-      {session.state === "away" && <p class="faint">Activity on other members may be missing.</p>}
-      <ol class="sessions-moments" aria-label="Timeline">
-        {timeline.toReversed().map((moment, i) => (
-          <Moment key={timeline.length - i} moment={moment} />
-        ))}
-      </ol>
-      {!timeline.some(({ event }) => event === "created") && (
-        <p class="faint">
-          Events before {clockTime(notedSince)} were not recorded, because no console was open.
-        </p>
-      )}
-    </>
-  );
 }
 
 /** What happened, as a reader says it, and how it looks. */
@@ -133,7 +114,7 @@ const momentWords: Readonly<Record<SessionMoment["event"], readonly [text: strin
   expired: ["expired", "bad"],
 };
 
-function Moment({ moment }: { readonly moment: MemberMoment }): JSX.Element {
+function Moment({ moment }: { moment: MemberMoment }): JSX.Element {
   const [text, tone] = momentWords[moment.event];
   return (
     <li class={tone}>

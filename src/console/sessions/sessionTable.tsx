@@ -7,9 +7,6 @@ import { useSight } from "../useSight.ts";
 import { server } from "../pageFeed.ts";
 import { numberText, shortMs } from "../timeWords.ts";
 
-/** Rows beyond the edge, so that the next ones are there before they are seen. */
-const rowsBeyond = 12;
-
 export interface SessionOrder {
   readonly column: SessionColumn;
   readonly isDescending: boolean;
@@ -25,9 +22,8 @@ interface SessionTableForm {
 /** A table of thousands of sessions. Only those in sight are in the document. */
 export function SessionTable({ rows, order, chosen }: SessionTableForm): JSX.Element {
   const place = useRef<HTMLDivElement>(null);
-  const { top, height, rowPx } = useSight(place, "tbody tr:not(.gap)", { top: 0, height: 800, rowPx: 34 });
-  const first = Math.max(0, Math.min(rows.length, Math.floor(top / rowPx)) - rowsBeyond);
-  const end = Math.min(rows.length, Math.ceil((top + height) / rowPx) + rowsBeyond);
+  const sight = useSight(place, "tbody tr:not(.gap)", 34);
+  const [first, end] = [Math.min(sight.first, rows.length), Math.min(sight.end, rows.length)];
   return (
     <div class="sessions-scroll" ref={place}>
       <table aria-label="Sessions" aria-rowcount={rows.length + 1}>
@@ -39,11 +35,28 @@ export function SessionTable({ rows, order, chosen }: SessionTableForm): JSX.Ele
           </tr>
         </thead>
         <tbody>
-          <Gap px={first * rowPx} />
+          <Gap px={first * sight.rowPx} />
           {rows.slice(first, end).map((row, i) => (
-            <SessionLine key={row.id} row={row} index={first + i + 2} isChosen={row.id === chosen} />
+            <tr
+              key={row.id}
+              aria-rowindex={first + i + 2}
+              class={row.id === chosen ? "chosen" : ""}
+              onClick={() => go("sessions", [row.id])}
+            >
+              <td>
+                <a class="mono" href={hrefOf("sessions", [row.id])} aria-current={row.id === chosen}>
+                  {row.id}
+                </a>{" "}
+                {row.isOwn && <span class="badge">this page</span>}
+              </td>
+              {sessionColumns.slice(1).map((column) => (
+                <td key={column.title} class={column.number === undefined ? "" : "number"}>
+                  {cellText(column, row)}
+                </td>
+              ))}
+            </tr>
           ))}
-          <Gap px={(rows.length - end) * rowPx} />
+          <Gap px={(rows.length - end) * sight.rowPx} />
         </tbody>
       </table>
     </div>
@@ -51,7 +64,7 @@ export function SessionTable({ rows, order, chosen }: SessionTableForm): JSX.Ele
 }
 
 /** Takes the room of the rows that are not in the document. */
-function Gap({ px }: { readonly px: number }): JSX.Element | null {
+function Gap({ px }: { px: number }): JSX.Element | null {
   if (px <= 0) return null;
   return (
     <tr aria-hidden="true" class="gap">
@@ -60,12 +73,7 @@ function Gap({ px }: { readonly px: number }): JSX.Element | null {
   );
 }
 
-interface HeadCellForm {
-  readonly column: SessionColumn;
-  readonly order: Signal<SessionOrder>;
-}
-
-function HeadCell({ column, order }: HeadCellForm): JSX.Element {
+function HeadCell({ column, order }: { column: SessionColumn; order: Signal<SessionOrder> }): JSX.Element {
   const { column: present, isDescending } = order.value;
   const isPresent = present === column;
   return (
@@ -86,30 +94,6 @@ function HeadCell({ column, order }: HeadCellForm): JSX.Element {
         {isPresent && <span aria-hidden="true">{isDescending ? "↓" : "↑"}</span>}
       </button>
     </th>
-  );
-}
-
-interface SessionLineForm {
-  readonly row: SessionRow;
-  readonly index: number;
-  readonly isChosen: boolean;
-}
-
-function SessionLine({ row, index, isChosen }: SessionLineForm): JSX.Element {
-  return (
-    <tr aria-rowindex={index} class={isChosen ? "chosen" : ""} onClick={() => go("sessions", [row.id])}>
-      <td>
-        <a class="mono" href={hrefOf("sessions", [row.id])} aria-current={isChosen ? "true" : undefined}>
-          {row.id}
-        </a>{" "}
-        {row.isOwn && <span class="badge">this page</span>}
-      </td>
-      {sessionColumns.slice(1).map((column) => (
-        <td key={column.title} class={column.number === undefined ? "" : "number"}>
-          {cellText(column, row)}
-        </td>
-      ))}
-    </tr>
   );
 }
 
@@ -135,7 +119,7 @@ export const sessionColumns: readonly SessionColumn[] = [
 ];
 
 /** Returns what a column says of a session. */
-export function cellText({ value, number = String }: SessionColumn, row: SessionRow): string {
+function cellText({ value, number = String }: SessionColumn, row: SessionRow): string {
   const found = value(row) ?? "–";
   return typeof found === "number" ? number(found) : found;
 }

@@ -84,10 +84,8 @@ function useLists(text: string): readonly Listed[] {
 
 function noteOf(list: SessionList | null, error: string | null): string {
   if (error !== null) return formatStale(error, list?.at ?? null);
-  return list === null ? "Loading…" : howMany(list);
-}
-
-function howMany({ matching, total }: { readonly matching: number; readonly total: number }): string {
+  if (list === null) return "Loading…";
+  const { matching, total } = list;
   const all = counted(total, "session");
   const found = matching === total ? all : `${numberText(matching)} of ${all}`;
   return matching > sessionsMax

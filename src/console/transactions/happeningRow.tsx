@@ -6,7 +6,7 @@ import { nameText } from "../nameText.ts";
 import { hrefOf } from "../pageRoute.ts";
 
 /** One line of the log. */
-export function HappeningRow({ event }: { readonly event: Happening }): JSX.Element {
+export function HappeningRow({ event }: { event: Happening }): JSX.Element {
   switch (event.kind) {
     case "txn":
       return <TxnRow txn={event} />;
@@ -38,7 +38,7 @@ function noteRow(at: number, text: string, hasLog = false): JSX.Element {
   );
 }
 
-function ElectionRow({ event }: { readonly event: VoteEvent | RoleEvent }): JSX.Element {
+function ElectionRow({ event }: { event: VoteEvent | RoleEvent }): JSX.Element {
   const text = event.kind === "vote" ? voteText(event) : `member ${event.id} is ${event.role}`;
   return (
     <div class="transactions-row">
@@ -64,17 +64,14 @@ function voteText({ from, for: candidate, state }: VoteEvent): string {
 function whatOf({ type, path, parts, below, session }: TxnEvent): string {
   if (below !== undefined) return `under ${nameText(below)}`;
   if (type === "unknown") return "no commit seen by this server";
-  const names = path === undefined ? parts?.map(nameOf) : [nameText(path)];
+  const names =
+    path === undefined ? parts?.map((part) => nameText(part.path ?? part.type)) : [nameText(path)];
   return names?.join(", ") ?? `session ${session}`;
-}
-
-function nameOf({ type, path }: Pick<TxnEvent, "type" | "path">): string {
-  return path === undefined ? type : nameText(path);
 }
 
 const kindWords: Readonly<Partial<Record<TxnType, string>>> = { error: "failed", unknown: "proposed" };
 
-function TxnRow({ txn }: { readonly txn: TxnEvent }): JSX.Element {
+function TxnRow({ txn }: { txn: TxnEvent }): JSX.Element {
   const { at, zxid, type, steps } = txn;
   // Slower members may have it on their disks later. Nobody waits for them.
   const commit = steps.find(({ step }) => step === "commit");

@@ -1,8 +1,7 @@
-import { useSignal, type Signal } from "@preact/signals";
+import { useSignal } from "@preact/signals";
 import type { JSX } from "preact";
 import { useEffect, useMemo } from "preact/hooks";
 import { formatHex } from "../../../protocol/longs.ts";
-import type { TransactionsAnswer } from "../../core/stats/feedForm.ts";
 import { numberText } from "../timeWords.ts";
 import { happeningsMax, type Happening } from "../happenings.ts";
 import { feeds } from "../leaderFeed.ts";
@@ -50,12 +49,31 @@ export function TransactionsView(): JSX.Element {
       <div class="panel">
         <header>
           <h2>Transactions</h2>
-          <FilterFields text={text} kind={kind} />
+          <FilterField text={text} hint="path, session or zxid" />
+          <select
+            aria-label="Event type"
+            value={kind.value}
+            onChange={({ currentTarget }) => (kind.value = currentTarget.value as HappeningKind)}
+          >
+            {Object.entries(happeningKinds).map(([name, title]) => (
+              <option key={name} value={name}>
+                {title}
+              </option>
+            ))}
+          </select>
           <MomentField at={place?.at ?? null} onChoose={(next) => go("transactions", next)} />
           <Steps rows={place === null ? all.slice(-rowsMax) : earlier} place={place} />
-          {place === null && <PauseButton held={held} rows={all} />}
+          {place === null && (
+            <button
+              type="button"
+              aria-pressed={held.value !== null}
+              onClick={() => (held.value = held.value ? null : all)}
+            >
+              Pause
+            </button>
+          )}
         </header>
-        <div class="transactions-row transactions-head" aria-hidden="true">
+        <div class="transactions-row column-heads" aria-hidden="true">
           {["Time", "Type", "Zxid", "Details", "Replication and commit latency"].map((head) => (
             <span key={head}>{head}</span>
           ))}
@@ -77,22 +95,15 @@ export function TransactionsView(): JSX.Element {
         <footer>
           {hidden > 0 && <p>{`${numberText(hidden)} transactions were not sampled.`}</p>}
           {error !== null && <p>{`Earlier transactions are unavailable: ${error}.`}</p>}
-          {answer !== null && <LogNote answer={answer} place={place} />}
+          {answer?.knowsAcls === false && <p>Paths are hidden until this member has joined a leader.</p>}
+          {answer?.knowsAcls && !answer.hasLog && (place !== null || earlier.length > 0) && (
+            <p>This server has no transaction log, so earlier transactions are only a sample.</p>
+          )}
           <Unasked />
           <Restarts after={all[0]?.at ?? place?.at ?? Infinity} />
         </footer>
       </div>
     </div>
-  );
-}
-
-/** Freezes the list at its current rows. */
-function PauseButton({ held, rows }: { held: Signal<Rows | null>; rows: Rows }): JSX.Element {
-  const isPaused = held.value !== null;
-  return (
-    <button type="button" aria-pressed={isPaused} onClick={() => (held.value = isPaused ? null : rows)}>
-      Pause
-    </button>
   );
 }
 
@@ -133,7 +144,7 @@ function rowsOf(earlier: Rows, place: Place, withAllVotes: boolean): Rows {
 }
 
 /** Leads to the transactions before and after some rows. */
-function Steps({ rows, place }: { readonly rows: Rows; readonly place: Place }): JSX.Element {
+function Steps({ rows, place }: { rows: Rows; place: Place }): JSX.Element {
   const zxids = rows.flatMap((event) => (event.kind === "txn" ? event.zxid : []));
   const before = zxids.length > 0 ? formatHex(BigInt(zxids[0]) - 1n) : (place?.after ?? "0x0");
   const after = zxids.at(-1) ?? place?.after ?? place?.until ?? "0x0";
@@ -148,46 +159,6 @@ function Steps({ rows, place }: { readonly rows: Rows; readonly place: Place }):
     </>
   );
 }
-
-function LogNote({
-  answer,
-  place,
-}: {
-  readonly answer: TransactionsAnswer;
-  readonly place: Place;
-}): JSX.Element | null {
-  if (!answer.knowsAcls) return <p>Paths are hidden until this member has joined a leader.</p>;
-  if (answer.hasLog || (place === null && answer.txns.length === 0)) return null;
-  return <p>This server has no transaction log, so earlier transactions are only a sample.</p>;
-}
-
-interface FilterFieldsForm {
-  readonly text: Signal<string>;
-  readonly kind: Signal<HappeningKind>;
-}
-
-function FilterFields({ text, kind }: FilterFieldsForm): JSX.Element {
-  return (
-    <>
-      <FilterField text={text} hint="path, session or zxid" />
-      <select
-        aria-label="Event type"
-        value={kind.value}
-        onChange={({ currentTarget: { value } }) => {
-          for (const name of kindNames) if (name === value) kind.value = name;
-        }}
-      >
-        {kindNames.map((name) => (
-          <option key={name} value={name}>
-            {happeningKinds[name]}
-          </option>
-        ))}
-      </select>
-    </>
-  );
-}
-
-const kindNames = Object.keys(happeningKinds).filter((name): name is HappeningKind => name in happeningKinds);
 
 function emptyText(total: number, place: Place): string {
   if (total > 0) return "No matches on this page. Select Earlier to search older transactions.";

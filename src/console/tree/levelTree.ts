@@ -98,8 +98,7 @@ export class LevelTree {
     const root = this.#levels.get("/");
     if (from <= 0 && to > 0)
       rows.push({ path: "/", name: "/", depth: 1, place: 1, siblings: 1, isOpen: !!root, isNew: false });
-    if (root !== undefined) collect(root, 1, { from, to, rows });
-    return rows;
+    return root === undefined ? rows : [...rows, ...rowsIn(root, 1, from, to)];
   }
 
   /** Returns the number of a znode's row, or -1 if it has none. */
@@ -115,14 +114,9 @@ export class LevelTree {
   }
 }
 
-interface Part {
-  readonly from: number;
-  readonly to: number;
-  readonly rows: TreeRow[];
-}
-
-/** Adds the rows of a level that fall within a part. Its first row has number `start`. */
-function collect({ path, depth, names, fresh, open }: Level, start: number, part: Part): void {
+/** Yields the rows of a level from number `from` to before `to`. Its first row has number `start`. */
+function* rowsIn(level: Level, start: number, from: number, to: number): Generator<TreeRow> {
+  const { path, depth, names, fresh, open } = level;
   const opened = Array.from(open, ([name, below]) => ({ at: indexOfName(names, name), below }))
     .filter(({ at }) => at !== -1)
     .sort((a, b) => a.at - b.at);
@@ -130,8 +124,8 @@ function collect({ path, depth, names, fresh, open }: Level, start: number, part
   let offset = start;
   let first = 0;
   for (const { at: last, below } of [...opened, { at: names.length - 1, below: null }]) {
-    for (let i = Math.max(first, part.from - offset); i <= last && offset + i < part.to; i++)
-      part.rows.push({
+    for (let i = Math.max(first, from - offset); i <= last && offset + i < to; i++)
+      yield {
         path: childPath(path, names[i]),
         name: names[i],
         depth: depth + 1,
@@ -139,10 +133,10 @@ function collect({ path, depth, names, fresh, open }: Level, start: number, part
         siblings: names.length,
         isOpen: open.has(names[i]),
         isNew: fresh.has(names[i]),
-      });
+      };
     if (below === null) return;
     first = last + 1;
-    collect(below, offset + first, part);
+    yield* rowsIn(below, offset + first, from, to);
     offset += rowsBelow(below);
   }
 }

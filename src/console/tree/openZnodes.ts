@@ -15,12 +15,7 @@ const redraw = (): void => void (revision.value = revision.peek() + 1);
 /** Ends the watches of the open znodes, by path. */
 const follows = new Map<string, () => void>();
 /** Why the children of an open znode are not shown, by path. */
-const refusals = new Map<string, string>();
-
-/** Returns why the children of an open znode cannot be read, or undefined. */
-export function refusalOf(path: string): string | undefined {
-  return refusals.get(path);
-}
+export const refusals = new Map<string, string>();
 
 /** Opens a znode whose parent is open. */
 export function openZnode(path: string): void {

@@ -9,11 +9,6 @@ import { completionsOf, watchNames } from "./completions.ts";
 
 const listId = "path-completions";
 
-interface Completions {
-  readonly above: string;
-  readonly names: readonly string[];
-}
-
 /**
  * Goes to a znode by its path. The names at the next step complete it: the arrows choose one, Tab or a click
  * takes it, and Enter goes there (ARIA Authoring Practices, Editable Combobox).
@@ -21,7 +16,7 @@ interface Completions {
 export function PathSearch(): JSX.Element {
   const text = useSignal("");
   const chosen = useSignal(-1);
-  const found = useSignal<Completions | null>(null);
+  const found = useSignal<{ above: string; names: readonly string[] } | null>(null);
   const refusal = useSignal("");
   const field = useRef<HTMLInputElement>(null);
   const folder = useRef<ReturnType<typeof watchNames>>(null);

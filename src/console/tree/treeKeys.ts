@@ -102,10 +102,7 @@ function chooseTyped(letter: string, index: number, at: number): boolean {
   const count = tree.rowCount;
   for (let passed = 0; passed < count; passed += chunkRows)
     for (const row of rowsAt((start + passed) % count, Math.min(chunkRows, count - passed)))
-      if (row.name.toLowerCase().startsWith(typed)) {
-        chooseZnode(row.path, { replace: true });
-        return true;
-      }
+      if (row.name.toLowerCase().startsWith(typed)) return chooseRow(tree.indexOf(row.path));
   return true;
 }
 

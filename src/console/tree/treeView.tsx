@@ -37,11 +37,6 @@ function setWidth(next: number): void {
 
 /** The edge between the tree and the chosen znode. It can be dragged, and moved by the arrows. */
 function TreeEdge(): JSX.Element {
-  const onPointerMove = (event: PointerEvent): void => {
-    const edge = event.currentTarget;
-    if (!(edge instanceof Element) || !edge.hasPointerCapture(event.pointerId)) return;
-    setWidth(event.clientX / textScale());
-  };
   const onKeyDown = (event: KeyboardEvent): void => {
     // With Alt, the arrows go back and forward in the browser.
     if (event.altKey || event.ctrlKey || event.metaKey) return;
@@ -59,7 +54,9 @@ function TreeEdge(): JSX.Element {
       aria-valuenow={width.value}
       tabIndex={0}
       onPointerDown={(event) => event.currentTarget.setPointerCapture(event.pointerId)}
-      onPointerMove={onPointerMove}
+      onPointerMove={({ currentTarget, pointerId, clientX }) =>
+        currentTarget.hasPointerCapture(pointerId) && setWidth(clientX / textScale())
+      }
       onKeyDown={onKeyDown}
       onDblClick={() => setWidth(widthDefault)}
     />

@@ -2,8 +2,9 @@ import type { JSX } from "preact";
 import { mark, marks } from "../chores/marks.ts";
 import { chooseZnode } from "../pageRoute.ts";
 import { nameText } from "../nameText.ts";
+import { Icon } from "../parts.tsx";
 import type { TreeRow } from "./levelTree.ts";
-import { refusalOf } from "./openZnodes.ts";
+import { refusals } from "./openZnodes.ts";
 import { factsOf } from "./rowFacts.ts";
 import { markUpTo, toggle } from "./treeKeys.ts";
 
@@ -23,7 +24,7 @@ export function ZnodeRow({ row, index, isChosen, isActive }: RowProps): JSX.Elem
   const children = facts?.stat.numChildren ?? 0;
   const isEphemeral = facts !== null && facts.stat.ephemeralOwner !== 0n;
   const canOpen = children > 0 || (isOpen && facts === null);
-  const refusal = isOpen ? refusalOf(path) : undefined;
+  const refusal = isOpen ? refusals.get(path) : undefined;
   const isMarked = marks.value.has(path);
   const onClick = (event: MouseEvent): void => {
     if (event.shiftKey || event.ctrlKey || event.metaKey) {
@@ -55,13 +56,7 @@ export function ZnodeRow({ row, index, isChosen, isActive }: RowProps): JSX.Elem
       onClick={onClick}
     >
       {(isNew || (facts?.changes ?? 0) > 0) && <i class="tree-flash" key={facts?.changes ?? 0} />}
-      <span class="tree-arrow">
-        {canOpen && (
-          <svg viewBox="0 0 16 16" aria-hidden="true">
-            <path d="m6 4 4 4-4 4" />
-          </svg>
-        )}
-      </span>
+      <span class="tree-arrow">{canOpen && <Icon path="m7.5 5 5 5-5 5" />}</span>
       <span class="tree-name" title={nameText(path)}>
         {nameText(name)}
       </span>

@@ -10,18 +10,13 @@ import { showRows } from "./rowFacts.ts";
 import { onTreeKey } from "./treeKeys.ts";
 import { ZnodeRow } from "./znodeRow.tsx";
 
-/** Rows beyond the edges, so that scrolling shows no gap. */
-const beyond = 12;
-
 /** The tree. Only the rows on the screen are in the document, and the one that takes the keyboard. */
 export function ZnodeTree(): JSX.Element {
   const box = useRef<HTMLDivElement>(null);
-  const { top, height, rowPx } = useSight(box, "[role=treeitem]", { top: 0, height: 0, rowPx: 28 });
+  const { first, end, height, rowPx } = useSight(box, "[role=treeitem]", 28);
   void revision.value;
   const path = chosenPath.value;
-  const first = Math.max(0, Math.floor(top / rowPx) - beyond);
-  const last = Math.ceil((top + height) / rowPx) + beyond;
-  const rows = tree.rows(first, last);
+  const rows = tree.rows(first, end);
   const active = activeRow(path);
   const activeIndex = tree.indexOf(active.path);
 
@@ -54,7 +49,7 @@ export function ZnodeTree(): JSX.Element {
         style={{ "--count": tree.rowCount }}
         onKeyDown={onKeyDown}
       >
-        {(activeIndex >= first && activeIndex < last ? rows : [...rows, active]).map((row, i) => (
+        {(activeIndex >= first && activeIndex < end ? rows : [...rows, active]).map((row, i) => (
           <ZnodeRow
             key={row.path}
             row={row}

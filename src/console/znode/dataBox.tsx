@@ -8,7 +8,7 @@ import { nameOf } from "../nameText.ts";
 import { place } from "../pagePlace.ts";
 import { Submission } from "../submission.tsx";
 import { sizeWords } from "../timeWords.ts";
-import { DataEditor, drafts, keepDraft } from "./dataEditor.tsx";
+import { DataEditor, drafts, setDraft } from "./dataEditor.tsx";
 import {
   editableData,
   editRefusal,
@@ -76,7 +76,7 @@ export function DataBox({ path, data, stat, gzip }: DataBoxProps): JSX.Element {
   const change = (): void => {
     const text = isCut ? null : editableData(data, form);
     if (text !== null)
-      keepDraft(path, {
+      setDraft(path, {
         form,
         text,
         before: data,
@@ -93,19 +93,21 @@ export function DataBox({ path, data, stat, gzip }: DataBoxProps): JSX.Element {
           {sizeWords(data.length)}
           {gzip === "unpacked" && ` (${sizeWords(stat.dataLength)} as gzip)`}
         </span>
-        <div class="choice" role="radiogroup" aria-label="Format" hidden={forms.length === 1}>
-          {forms.map((each) => (
-            <label key={each}>
-              <input
-                type="radio"
-                name="form"
-                checked={each === form}
-                onChange={() => (wanted.value = each)}
-              />
-              {titles[each]}
-            </label>
-          ))}
-        </div>
+        {forms.length > 1 && (
+          <div class="choice" role="radiogroup" aria-label="Format">
+            {forms.map((each) => (
+              <label key={each}>
+                <input
+                  type="radio"
+                  name="form"
+                  checked={each === form}
+                  onChange={() => (wanted.value = each)}
+                />
+                {titles[each]}
+              </label>
+            ))}
+          </div>
+        )}
         {isCut && (
           <button type="button" onClick={() => saveFile(new Blob([data.slice()]), nameOf(path))}>
             Download
@@ -124,7 +126,7 @@ export function DataBox({ path, data, stat, gzip }: DataBoxProps): JSX.Element {
         )}
       </header>
       {form === "image" ? <ImageView data={part} /> : shown && <DataText text={shown.text} form={form} />}
-      {notes.map((note) => note && <p class="data-note">{note}</p>)}
+      {notes.map((note) => note && <p class="footnote">{note}</p>)}
     </div>
   );
 }

@@ -24,16 +24,11 @@ interface Draft {
 }
 
 /** Unsaved edits by path. They survive navigation. */
-export const drafts = signal<ReadonlyMap<string, Draft>>(new Map());
+export const drafts = signal<ReadonlyMap<string, Draft | undefined>>(new Map());
 
-export function keepDraft(path: string, draft: Draft): void {
+/** Without a draft, discards the one of the path. */
+export function setDraft(path: string, draft?: Draft): void {
   drafts.value = new Map(drafts.value).set(path, draft);
-}
-
-function dropDraft(path: string): void {
-  const others = new Map(drafts.value);
-  others.delete(path);
-  drafts.value = others;
 }
 
 /** Saves a draft unless the znode changed since the edit began. */
@@ -51,7 +46,7 @@ async function saveDraft(path: string, draft: Draft): Promise<void> {
     stored.length,
   );
   showSaved(path, await contentOf(stored), saved);
-  dropDraft(path);
+  setDraft(path);
 }
 
 interface DataEditorProps {
@@ -76,7 +71,7 @@ export function DataEditor({ path, draft, data, stat }: DataEditorProps): JSX.El
   const change = (field: string): void => {
     // A pending save has the previous text.
     submission.cancel();
-    keepDraft(path, { ...draft, text: changedText(draft.text, field, firstLineEnd(draft.before)) });
+    setDraft(path, { ...draft, text: changedText(draft.text, field, firstLineEnd(draft.before)) });
   };
   const save = (event: Event): void => {
     event.preventDefault();
@@ -90,7 +85,7 @@ export function DataEditor({ path, draft, data, stat }: DataEditorProps): JSX.El
       <header>
         <h3>Edit data</h3>
         <span class="data-size faint">{draft.isPacked && "saved as gzip"}</span>
-        <button type="button" onClick={() => submission.cancel() && dropDraft(path)}>
+        <button type="button" onClick={() => submission.cancel() && setDraft(path)}>
           Cancel
         </button>
         <button type="submit" class="primary" aria-disabled={isBusy.value || isOld}>
@@ -99,12 +94,12 @@ export function DataEditor({ path, draft, data, stat }: DataEditorProps): JSX.El
       </header>
       <SubmissionStatus of={submission} />
       {isOld && stat && (
-        <div role="alert" class="note warning znode-row">
+        <div role="alert" class="note warning toolbar znode-row">
           <p>The data changed on the server after you started editing.</p>
-          <button type="button" onClick={() => dropDraft(path)}>
+          <button type="button" onClick={() => setDraft(path)}>
             Discard my changes
           </button>
-          <button type="button" onClick={() => keepDraft(path, { ...draft, stat })}>
+          <button type="button" onClick={() => setDraft(path, { ...draft, stat })}>
             Keep my changes
           </button>
         </div>
@@ -112,7 +107,7 @@ export function DataEditor({ path, draft, data, stat }: DataEditorProps): JSX.El
       <DataText text={fieldText(draft.text)} form={draft.form} onInput={change} />
       {isOld && data && (
         <>
-          <p class="data-note">Current value</p>
+          <p class="footnote">Current value</p>
           <DataText text={shownData(data, draft.form).text} form={draft.form} label="Current value" />
         </>
       )}

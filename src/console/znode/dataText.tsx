@@ -47,16 +47,9 @@ export function DataText({ text, form, onInput, label = "Data" }: DataTextProps)
 /** The pieces of a JSON text, each in its colour. A text that is none yet has no colours. */
 function colours(text: string): JSX.Element[] | string {
   if (!isJson(text)) return text;
-  const parts: JSX.Element[] = [];
-  let at = 0;
-  jsonTokens(text).forEach((token, i) => {
-    const start = text.indexOf(token.text, at);
-    parts.push(
-      <span key={i} class={`json-${token.kind}`}>
-        {text.slice(at, start + token.text.length)}
-      </span>,
-    );
-    at = start + token.text.length;
-  });
-  return parts;
+  return jsonTokens(text).map((token, i) => (
+    <span key={i} class={`json-${token.kind}`}>
+      {token.text}
+    </span>
+  ));
 }

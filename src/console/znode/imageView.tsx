@@ -4,7 +4,7 @@ import { useEffect, useRef } from "preact/hooks";
 import { rasterImageOf } from "./rasterImage.ts";
 
 /** A picture, drawn dot by dot: whatever else the data hold has no effect. */
-export function ImageView({ data }: { readonly data: Uint8Array }): JSX.Element {
+export function ImageView({ data }: { data: Uint8Array }): JSX.Element {
   const canvas = useRef<HTMLCanvasElement>(null);
   const isBroken = useSignal(false);
   const image = rasterImageOf(data);

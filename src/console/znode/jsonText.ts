@@ -15,17 +15,15 @@ export function isJson(text: string): boolean {
   }
 }
 
-/** Returns the pieces of a JSON text without the space between them. */
+/** A string, a punctuation mark, or a number or keyword. */
+const token = /("[^"\\]*(?:\\.[^"\\]*)*"|[{}[\],:]|[^\s{}[\],:"]+)/g;
+
+/** Returns the pieces of a JSON text, each with the space before it. */
 export function jsonTokens(text: string): JsonToken[] {
-  const tokens: JsonToken[] = [];
-  for (let at = skipSpace(text, 0); at < text.length;) {
-    const end = endOfPiece(text, at);
-    const next = skipSpace(text, end);
-    const piece = text.slice(at, end);
-    tokens.push({ kind: kindOf(piece, text[next]), text: piece });
-    at = next;
-  }
-  return tokens;
+  const parts = text.split(token);
+  return parts.flatMap((piece, i) =>
+    i % 2 === 0 ? [] : { kind: kindOf(piece, parts[i + 2]), text: parts[i - 1] + piece },
+  );
 }
 
 function kindOf(piece: string, next: string | undefined): JsonToken["kind"] {
@@ -60,23 +58,16 @@ export function writeJson(text: string, layout: JsonLayout): string {
   const indents: string[] = [];
   const line = (): string =>
     hasLines && depth <= indentMax ? (indents[depth] ??= `\n${"  ".repeat(depth)}`) : "";
-  for (let at = skipSpace(text, 0); at < text.length;) {
-    const end = endOfPiece(text, at);
-    const piece = text.slice(at, end);
+  for (const piece of text.match(token) ?? []) {
     const isEnd = piece === "}" || piece === "]";
-    if (before === "{" || before === "[") {
-      if (!isEnd) {
-        depth += 1;
-        out += line();
-      }
-    } else if (isEnd) {
-      depth -= 1;
+    // An empty object or array stays on its line.
+    if (isEnd !== (before === "{" || before === "[")) {
+      depth += isEnd ? -1 : 1;
       out += line();
     } else if (before === ",") out += hasLines ? line() || " " : comma;
     else if (before === ":") out += colon;
     out += piece;
     before = piece;
-    at = skipSpace(text, end);
   }
   return out;
 }
@@ -84,24 +75,4 @@ export function writeJson(text: string, layout: JsonLayout): string {
 /** Returns in which single line a JSON text is written, or null if it has a form of its own. */
 export function lineLayoutOf(text: string): "dense" | "spaced" | null {
   return (["dense", "spaced"] as const).find((layout) => writeJson(text, layout) === text) ?? null;
-}
-
-function skipSpace(text: string, start: number): number {
-  let at = start;
-  while (text.charCodeAt(at) <= 0x20) at += 1;
-  return at;
-}
-
-/** Returns where the piece ends that begins at a place. */
-function endOfPiece(text: string, start: number): number {
-  const first = text[start];
-  if (first === "," || first === ":" || first === "{" || first === "}" || first === "[" || first === "]")
-    return start + 1;
-  let at = start + 1;
-  if (first === '"') {
-    for (; at < text.length && text[at] !== '"'; at++) if (text[at] === "\\") at += 1;
-    return at + 1;
-  }
-  while (at < text.length && !' \n\r\t{}[],:"'.includes(text[at])) at += 1;
-  return at;
 }

@@ -22,18 +22,11 @@ function copyAsItIs(event: ClipboardEvent): void {
   event.preventDefault();
 }
 
-interface LongTextProps {
-  readonly text: string;
-  readonly label: string;
-  /** `unwrapped` if no line may be broken. */
-  readonly shape: string;
-}
-
 /**
- * A long text to read. The browser lays out the parts on the screen alone, and still finds and copies all of them.
- * The field holds the same text, for those who look for it.
+ * A long text to read. The browser lays out the parts on the screen alone, and still finds and copies all of
+ * them. The field holds the same text, for those who look for it. `shape` is a class, such as `unwrapped`.
  */
-export function LongText({ text, label, shape }: LongTextProps): JSX.Element {
+export function LongText({ text, label, shape }: Record<"text" | "label" | "shape", string>): JSX.Element {
   const parts = useMemo(() => {
     const small = partsOf(text, partLinesMin);
     const lines = partLinesMin * Math.ceil(small.length / partCount);

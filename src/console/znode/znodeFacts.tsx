@@ -22,7 +22,7 @@ export function ZnodeFacts({ znode, stat }: { znode: ShownZnode; stat: Stat }): 
         <header>
           <h3>Details</h3>
         </header>
-        <dl>
+        <dl class="facts">
           <Fact name="Type">{describeType(stat)}</Fact>
           <Fact name="Created">
             {stat.czxid === 0n ? "Built in" : <When at={stat.ctime} zxid={stat.czxid} />}
@@ -64,7 +64,7 @@ const now = signal(Date.now());
 setInterval(() => (now.value = Date.now()), tickMs);
 
 /** The age of a transaction, such as "3 minutes ago", and its zxid. `at` is in ms since 1970. */
-function When({ at, zxid }: { readonly at: bigint; readonly zxid: bigint }): JSX.Element {
+function When({ at, zxid }: { at: bigint; zxid: bigint }): JSX.Element {
   const date = new Date(Number(at));
   return (
     <>
@@ -77,7 +77,7 @@ function When({ at, zxid }: { readonly at: bigint; readonly zxid: bigint }): JSX
 }
 
 /** Links to the replay of the transaction while the page retains it. */
-function Zxid({ id, name }: { readonly id: bigint; readonly name: string }): JSX.Element {
+function Zxid({ id, name }: { id: bigint; name: string }): JSX.Element {
   const zxid = formatHex(id);
   const isRetained = happenings.value.some((event) => event.kind === "txn" && event.zxid === zxid);
   return (
@@ -87,7 +87,7 @@ function Zxid({ id, name }: { readonly id: bigint; readonly name: string }): JSX
   );
 }
 
-function SessionLink({ id }: { readonly id: string }): JSX.Element {
+function SessionLink({ id }: { id: string }): JSX.Element {
   return (
     <a href={hrefOf("sessions", [id])}>
       <code>{id}</code>
@@ -136,7 +136,7 @@ const watchersMs = 3000;
 const waitsWords = { data: "data", children: "children", all: "data and children", below: "recursive" };
 
 /** Who watches the znode, on all members that can be asked. */
-function Watchers({ path }: { readonly path: string }): JSX.Element | null {
+function Watchers({ path }: { path: string }): JSX.Element | null {
   const { answer, at, error, unasked } = useWatchers(path, watchersMs);
   if (answer === null) return null;
   const own = zk.value === null ? "" : formatHex(zk.value.session.id);
@@ -164,12 +164,12 @@ function Watchers({ path }: { readonly path: string }): JSX.Element | null {
 const step = 100;
 
 /** Who may do what with a znode. An ACL may have tens of thousands of entries. */
-function AccessList({ acl }: { readonly acl: readonly AclEntry[] }): JSX.Element {
+function AccessList({ acl }: { acl: readonly AclEntry[] }): JSX.Element {
   const shown = useSignal(step);
   const left = acl.length - shown.value;
   return (
     <>
-      <dl>
+      <dl class="facts">
         {acl.slice(0, shown.value).map((entry, i) => (
           <Fact key={i} name={whoWords(entry)}>
             {permissionWords(entry.perms)}

@@ -9,7 +9,7 @@ import { connection } from "../pageSession.ts";
 import { CreateDialog } from "./createDialog.tsx";
 import { DataBox } from "./dataBox.tsx";
 import { DataEditor, drafts } from "./dataEditor.tsx";
-import { followChosen, shownZnode, type ShownZnode } from "./shownZnode.ts";
+import { followChosen, shownZnode } from "./shownZnode.ts";
 import { ZnodeFacts } from "./znodeFacts.tsx";
 
 /** The chosen znode: its path, its data, and what else is known of it. */
@@ -24,7 +24,7 @@ export function ZnodePane(): JSX.Element {
   return (
     <section class="znode-pane" aria-label="Znode">
       <ChoreBar />
-      <header class="znode-row">
+      <header class="toolbar znode-row">
         {(isWaiting || znode !== null) && <PathLinks path={znode?.path ?? chosen} />}
         {exists && !place.value.isReadOnly && <CreateButton path={znode.path} />}
       </header>
@@ -32,27 +32,28 @@ export function ZnodePane(): JSX.Element {
       {znode?.isMissing && <p class="note">{nameText(znode.path)} does not exist.</p>}
       {exists && <ChoreBar path={znode.path} />}
       {draft && <DataEditor key={znode.path} path={znode.path} draft={draft} />}
-      {exists && <Body znode={znode} />}
+      {exists && (
+        <div class="znode-body">
+          {typeof znode.data !== "string" && znode.stat !== null ? (
+            <DataBox
+              key={znode.path}
+              path={znode.path}
+              data={znode.data}
+              stat={znode.stat}
+              gzip={znode.gzip}
+            />
+          ) : (
+            <p class="note warning data-box">{znode.data}</p>
+          )}
+          {znode.stat !== null && <ZnodeFacts znode={znode} stat={znode.stat} />}
+        </div>
+      )}
     </section>
   );
 }
 
-function Body({ znode }: { readonly znode: ShownZnode }): JSX.Element {
-  const { path, stat, data, gzip } = znode;
-  return (
-    <div class="znode-body">
-      {typeof data !== "string" && stat !== null ? (
-        <DataBox key={path} path={path} data={data} stat={stat} gzip={gzip} />
-      ) : (
-        <p class="note warning data-box">{data}</p>
-      )}
-      {stat !== null && <ZnodeFacts znode={znode} stat={stat} />}
-    </div>
-  );
-}
-
 /** The path, each part of which leads to its znode. */
-function PathLinks({ path }: { readonly path: string }): JSX.Element {
+function PathLinks({ path }: { path: string }): JSX.Element {
   const parts = partsOf(path);
   return (
     <h2 class="znode-path" aria-label={nameText(path)}>
@@ -74,7 +75,7 @@ function PathLinks({ path }: { readonly path: string }): JSX.Element {
   );
 }
 
-function CreateButton({ path }: { readonly path: string }): JSX.Element {
+function CreateButton({ path }: { path: string }): JSX.Element {
   // Navigating to another znode closes the dialog.
   const parent = useSignal<string | null>(null);
   return (
