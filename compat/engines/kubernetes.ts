@@ -1,6 +1,6 @@
 // Runs docs/deploy/kubernetes.yaml and the chart on a real Kubernetes of one node. Arguments choose parts.
 //
-//   npx tsx compat/engines/kubernetes.ts [manifest] [plain] [secured] [kerberos] [api]
+//   npx tsx compat/engines/kubernetes.ts [manifest] [plain] [secured] [kerberos] [scaling] [api]
 import assert from "node:assert/strict";
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -15,6 +15,7 @@ import { Ensemble } from "./kubernetesEnsemble.ts";
 import { call, clusterPackages, helmPackages, installed } from "./kubernetesTools.ts";
 import { whyNoPodman } from "./podman.ts";
 import { eventually, skipFor, whyNotWith } from "./programs.ts";
+import { checkScaling } from "./scalingOnCluster.ts";
 
 async function checkManifest(ensemble: Ensemble): Promise<void> {
   const scale = (replicas: number): Promise<string> =>
@@ -64,6 +65,7 @@ const parts = {
   plain: checkPlainChart,
   secured: checkSecuredChart,
   kerberos: checkKerberosChart,
+  scaling: checkScaling,
   api: checkOnApiServer,
 };
 

@@ -141,6 +141,9 @@ spec:
             # Read at each container start. See "Copying the volumes" in docs/deploying.md.
             - name: ZABRA_ADOPT_VOLUMES
               valueFrom: { configMapKeyRef: { name: zookeeper-adopt-volumes, key: enabled, optional: true } }
+            # For the commands that the log and the doctor print.
+            - name: ZABRA_NAMESPACE
+              valueFrom: { fieldRef: { fieldPath: metadata.namespace } }
             - name: ZABRA_MEMBER_ADDRESS
               value: zookeeper-{ordinal}.zookeeper-members:2888:3888;2181
             # Whom an empty pod asks for the members. Never change it: an ensemble that has data keeps the list that it began with.

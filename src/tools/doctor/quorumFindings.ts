@@ -63,7 +63,9 @@ function withoutLeader(reason: string, reached: readonly Reached[], isAnyDamaged
     kind: "server",
     weight: "refused",
     cause: `the server runs without a leader: ${reason.replace(/^no leader: /, "")}`,
-    loss: "nothing; no client can write until there is one",
+    loss: /missing data|lost data|lost its logs|may be lost/.test(reason)
+      ? "not known: acknowledged writes may exist only in the data that is missing or corrupt"
+      : "nothing; no client can write until there is one",
     next:
       silent.length > 0
         ? `start those that do not answer, or correct their lines server.N: ${places.join(", ")}`

@@ -4,12 +4,12 @@
 {{- $scheme := empty $isTls | ternary "HTTP" "HTTPS" }}
 {{- $selector := dict "matchLabels" (include "zabra.servers" . | fromYaml) }}
 {{- range .Values.extraVolumes }}
-{{- if has .name (list "data" "datalog" "conf" "logs" "super" "tls" "logins") }}
+{{- if has .name (list "data" "datalog" "conf" "logs" "super" "tls" "logins" "size") }}
 {{- fail (printf "extraVolumes has a volume named %s, which the chart reserves: rename it" .name) }}
 {{- end }}
 {{- end }}
 {{- range .Values.extraVolumeMounts }}
-{{- if has (clean .mountPath) (list "/data" "/datalog" "/conf" "/logs" "/super" "/tls" "/logins") }}
+{{- if has (clean .mountPath) (list "/data" "/datalog" "/conf" "/logs" "/super" "/tls" "/logins" "/size") }}
 {{- fail (printf "extraVolumeMounts has the path %s, which the chart reserves: choose another path" .mountPath) }}
 {{- end }}
 {{- end }}
@@ -79,6 +79,13 @@ spec:
               {{- .Files.Get "files/start.sh" | trim | nindent 14 }}
           env:
             - { name: ZABRA_STATEFULSET, value: {{ quote $name }} }
+            - { name: ZABRA_SIZE_DIR, value: /size }
+            # For the commands that the log and the doctor print.
+            - { name: ZABRA_NAMESPACE, value: {{ quote .Release.Namespace }} }
+            - name: ZABRA_SCALE_COMMAND
+              value: >-
+                helm upgrade {{ .Release.Name }} {{ .Chart.IsRoot | ternary "docs/deploy/chart" "." }} -n {{ .Release.Namespace }}
+                --reuse-values --set {{ if not .Chart.IsRoot }}{{ .Chart.Name }}.{{ end }}replicas={replicas}
             - { name: ZABRA_MEMBER_ADDRESS, value: "{{ $name }}-{ordinal}.{{ $domain }}:2888:3888" }
             # The servers that a pod without data contacts. The list is the same for any number of replicas.
             - name: ZOO_SERVERS
@@ -131,6 +138,7 @@ spec:
             - { name: conf, mountPath: /conf }
             - { name: logs, mountPath: /logs }
             - { name: super, mountPath: /super }
+            - { name: size, mountPath: /size }
             {{- if $isTls }}
             - { name: tls, mountPath: /tls }
             {{- end }}
@@ -146,6 +154,8 @@ spec:
       volumes:
         - name: logs
           emptyDir: {}
+        - name: size
+          configMap: { name: {{ $name }}-size }
         {{- include "zabra.volumes" . | nindent 8 }}
         {{- with .Values.logins.secret }}
         - name: logins
