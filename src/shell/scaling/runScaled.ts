@@ -1,9 +1,12 @@
 import type { ServerConfig } from "../config/serverConfig.ts";
+import { setMemberRegistry } from "../quorum/memberLookup.ts";
 import { runServer as runMember, type RunHooks, type Server } from "../server/server.ts";
 import { prepareVolumes } from "./copiedVolumes.ts";
 import { refuseLostLogs, settleFounding } from "./founding.ts";
 import { MemberKeeper } from "./memberKeeper.ts";
+import { PodRegistry } from "./podRegistry.ts";
 import { readScaling } from "./scalingSettings.ts";
+import { StatefulSet } from "./statefulSet.ts";
 import { TroubleNote } from "./troubleNote.ts";
 
 /** Starts a server of an ensemble whose members follow a number. Rejects as any start does. */
@@ -14,6 +17,8 @@ export async function runServer(
 ): Promise<Pick<Server, "stop" | "closed">> {
   const config = await prepareVolumes(loaded, reloadConfig, process.env, hooks.log);
   const scaling = readScaling(config, process.env);
+  if (scaling.source instanceof StatefulSet)
+    setMemberRegistry(new PodRegistry(scaling.source, scaling.serverOf));
   refuseLostLogs(config.disk);
   const patienceMs = scaling.ensemble.initLimit * config.sessions.tickTimeMs;
   const note = new TroubleNote(config.disk.dataDir, hooks.log, patienceMs);
