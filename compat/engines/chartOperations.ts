@@ -19,7 +19,7 @@ function readmeBlock(language: string, containing: string): string {
   return block ?? assert.fail(`the README has no block with ${containing}`);
 }
 
-/** Runs the README's commands in the ensemble's namespace. The only image in the cluster has the tag "latest". */
+/** Runs the README's commands in the ensemble's namespace. The cluster only has the image tag "latest". */
 function runReadmeCommands({ namespace }: Ensemble, containing: string): Promise<string> {
   const script = `cd "$0"
     kubectl() { command kubectl --namespace ${namespace} "$@"; }

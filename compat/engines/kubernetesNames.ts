@@ -38,8 +38,8 @@ export async function withFrozenDnsCache(run: () => Promise<void>): Promise<void
 
 /**
  * The names of Services and their pods under cluster.local, and the way back from a pod's address, as CoreDNS gives
- * them. Pods get responses from a 30 s cache that also stores negative responses, as with CoreDNS's `cache 30`. The
- * checks themselves run on the node and bypass the cache.
+ * them. Pods get responses from a cache that also stores negative responses, as with CoreDNS's `cache 30`.
+ * The checks themselves run on the node and bypass the cache.
  */
 export async function serveNames(address: string, get: Get): Promise<void> {
   let names = await readNames(get);
