@@ -1,6 +1,7 @@
 import { epochOf, zxidOf } from "../../../protocol/longs.ts";
 import { QuorumConfig } from "../../core/quorum/quorumConfig.ts";
-import { hasQuorumAddressesOf, type QuorumServer } from "../../core/quorum/quorumServer.ts";
+import type { QuorumServer } from "../../core/quorum/quorumServer.ts";
+import { hasSameAddresses } from "./memberAddresses.ts";
 import type { Scaling } from "./scalingSettings.ts";
 
 /** What a leader goes by. */
@@ -24,7 +25,7 @@ export interface MemberStep {
 /** Returns the members that are containers of this ensemble. Others were added by hand, and stay. */
 export function ownMembers({ servers }: QuorumConfig, serverOf: Scaling["serverOf"]): bigint[] {
   return [...servers.values()]
-    .filter((server) => server.sid > 0n && hasQuorumAddressesOf(server, serverOf(server.sid)))
+    .filter((server) => server.sid > 0n && hasSameAddresses(server, serverOf(server.sid)))
     .map(({ sid }) => sid);
 }
 

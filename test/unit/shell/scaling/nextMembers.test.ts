@@ -26,6 +26,18 @@ const listOf = (digits: string): QuorumConfig =>
   );
 
 describe("nextMembers", () => {
+  it("removes a surplus member whose stored host name is spelled differently", () => {
+    const respelled = (sid: bigint): QuorumServer => parseQuorumServer(sid, `ZOO${sid}.:2888:3888;2181`);
+    const sight = {
+      sid: 1n,
+      config: listOf("1234"),
+      replicas: 3,
+      following: new Set(sids("123")),
+      going: new Set([4n]),
+    };
+    expect(nextMembers(sight, respelled)?.sids).to.deep.equal([4n]);
+  });
+
   // The first of those that follow is the leader.
   for (const [title, members, replicas, following, going, expected] of [
     ["adds one server at a time, the lowest first", "123", 5, "12354", "", "add 4"],
