@@ -1,6 +1,6 @@
 // Runs docs/deploy/kubernetes.yaml and the chart on a real Kubernetes of one node. Arguments choose parts.
 //
-//   npx tsx compat/engines/kubernetes.ts [manifest] [plain] [secured] [kerberos] [scaling] [api]
+//   npx tsx compat/engines/kubernetes.ts [manifest] [plain] [secured] [kerberos] [scaling] [copy] [api]
 import assert from "node:assert/strict";
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -10,6 +10,7 @@ import { imageArchive, imageName } from "./buildImage.ts";
 import { checkOnApiServer } from "./chartOnApiServer.ts";
 import { checkPlainChart, checkSecuredChart } from "./chartOnCluster.ts";
 import { checkKerberosChart } from "./chartOperations.ts";
+import { checkCopiedVolumes } from "./copiedVolumes.ts";
 import { Cluster, enterCluster, isInside } from "./kubernetesCluster.ts";
 import { Ensemble } from "./kubernetesEnsemble.ts";
 import { call, clusterPackages, helmPackages, installed } from "./kubernetesTools.ts";
@@ -66,6 +67,7 @@ const parts = {
   secured: checkSecuredChart,
   kerberos: checkKerberosChart,
   scaling: checkScaling,
+  copy: checkCopiedVolumes,
   api: checkOnApiServer,
 };
 

@@ -38,6 +38,10 @@ export class Ensemble {
     this.namespace = namespace;
   }
 
+  inNamespace(namespace: string): Ensemble {
+    return new Ensemble(this.#cluster, namespace);
+  }
+
   /** Pods that do not keep to the profile `restricted` are refused there. */
   async createNamespace(): Promise<void> {
     await kubectl("create", "namespace", this.namespace);
