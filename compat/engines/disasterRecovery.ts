@@ -134,10 +134,7 @@ export async function checkDisasterRecovery(ensemble: Ensemble): Promise<void> {
     await waitForScheduledBackups(ensemble, 1);
   });
   await check("after a total loss, retention keeps the lost history", async () => {
-    const servers = "--selector=app.kubernetes.io/component=server";
-    await ensemble.kubectl("scale", "statefulset/zookeeper", "--replicas=0");
-    await ensemble.kubectl("delete", "pvc", servers);
-    await ensemble.kubectl("scale", "statefulset/zookeeper", "--replicas=3");
+    await runManual(ensemble, "delete pvc");
     await ensemble.settled(3);
     assert.equal(await ensemble.ask((zk) => zk.exists("/orders")), null);
     await waitForScheduledBackups(ensemble, keep + 1);
