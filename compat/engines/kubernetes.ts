@@ -1,6 +1,6 @@
 // Runs docs/deploy/kubernetes.yaml and the chart on a real Kubernetes of one node. Arguments choose parts.
 //
-//   npx tsx compat/engines/kubernetes.ts [manifest] [plain] [secured] [kerberos] [scaling] [copy] [api]
+//   npx tsx compat/engines/kubernetes.ts [manifest] [plain] [secured] [kerberos] [scaling] [copy] [recovery] [api]
 import assert from "node:assert/strict";
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -11,6 +11,7 @@ import { checkOnApiServer } from "./chartOnApiServer.ts";
 import { checkPlainChart, checkSecuredChart } from "./chartOnCluster.ts";
 import { checkKerberosChart } from "./chartOperations.ts";
 import { checkCopiedVolumes } from "./copiedVolumes.ts";
+import { checkDisasterRecovery } from "./disasterRecovery.ts";
 import { Cluster, enterCluster, isInside } from "./kubernetesCluster.ts";
 import { Ensemble } from "./kubernetesEnsemble.ts";
 import { call, clusterPackages, helmPackages, installed } from "./kubernetesTools.ts";
@@ -68,6 +69,7 @@ const parts = {
   kerberos: checkKerberosChart,
   scaling: checkScaling,
   copy: checkCopiedVolumes,
+  recovery: checkDisasterRecovery,
   api: checkOnApiServer,
 };
 
