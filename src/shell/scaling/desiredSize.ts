@@ -22,7 +22,7 @@ export class DesiredSize {
   /** The last answer, and the size that the Helm release declared at that time. */
   #last: { readonly replicas: number; readonly declared: number | null } | null = null;
   #outage: { readonly error: ZabraError; readonly sinceMs: number } | null = null;
-  #retry: Promise<unknown> | null = null;
+  #isRetrying = false;
 
   constructor(source: SizeSource) {
     this.#source = source;
@@ -36,7 +36,7 @@ export class DesiredSize {
   /** During an outage, retries in the background so that a source that hangs delays nothing. */
   async read(members: readonly bigint[]): Promise<Size> {
     let outage = this.#outage;
-    if (outage !== null) this.#retry ??= this.#query(members).finally(() => (this.#retry = null));
+    if (outage !== null) this.#retry(members);
     else {
       const answer = await this.#query(members);
       if (typeof answer === "number") return { error: null, replicas: answer };
@@ -48,6 +48,12 @@ export class DesiredSize {
     const mayBeShrinking = last !== null && steadyMs() - outage.sinceMs < terminationMsMax;
     const joinLimit = mayBeShrinking ? 0 : (replicas ?? this.#source.defaultJoinLimit);
     return { error: outage.error, replicas, joinLimit };
+  }
+
+  #retry(members: readonly bigint[]): void {
+    if (this.#isRetrying) return;
+    this.#isRetrying = true;
+    void this.#query(members).finally(() => (this.#isRetrying = false));
   }
 
   async #query(members: readonly bigint[]): Promise<number | { error: ZabraError; sinceMs: number }> {
