@@ -40,11 +40,11 @@ export interface TreeDump {
 }
 
 /** Data, Stat, ACL and children of every znode from `root` down, by path. */
-export async function dumpTree(port: number, root = "/"): Promise<TreeDump> {
+export async function dumpTree(port: number, root = "/", credentials = superUser): Promise<TreeDump> {
   const client = await RawClient.open(port);
   try {
     if (!(await client.connect(600_000))) throw new Error("no session for a dump");
-    const auth = await client.ask(-4, 100, int(0), text("digest"), text(superUser));
+    const auth = await client.ask(-4, 100, int(0), text("digest"), text(credentials));
     if (auth.err !== 0) throw new Error(`the super user is refused with ${auth.err}`);
     const nodes = await stableNodes(client, root);
     const { zxid } = await client.ask(4, -11);

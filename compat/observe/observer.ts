@@ -145,10 +145,10 @@ export class Observer {
   }
 
   /** Reads every znode here and at the leader. Nobody may write meanwhile. */
-  async hasTreeOf(production: Production): Promise<void> {
+  async hasTreeOf(production: Production, credentials?: string): Promise<void> {
     const theirs = await dumpTree((await production.leader()).port);
     await this.catchesUp(production);
-    const ours = await dumpTree(this.port);
+    const ours = await dumpTree(this.port, "/", credentials);
     const names = ["the leader", "the observer"] as const;
     const differences = compareNodes([theirs.nodes, ours.nodes], { ...oneHistory, names });
     require(differences.length === 0, differences.slice(0, 5).join("\n"));

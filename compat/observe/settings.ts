@@ -1,4 +1,4 @@
-import { writeFileSync } from "node:fs";
+import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { configOf } from "../../test/support/reconfigure.ts";
@@ -56,7 +56,9 @@ async function reconfigured(kind: string): Promise<void> {
   await load.goesOn(20);
   await observer.comparesMore();
   await load.stop();
-  await observer.hasTreeOf(production);
+  // Once every named server is gone, the observer cannot verify that anonymous clients may read.
+  const credentials = readFileSync(String(observer.first["login"]), "utf8").trim();
+  await observer.hasTreeOf(production, members.length === 1 ? credentials : undefined);
   require(!(await configOf(comes.port)).includes("server.254"), "it has become a member");
   await observer.stop();
 }
