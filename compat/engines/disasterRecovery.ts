@@ -9,11 +9,11 @@ import { eventually } from "./programs.ts";
 /* The chart's backup and restore jobs, and the commands of docs/disaster-recovery.md, with running pods. */
 
 const keep = 1;
-const timeoutMs = 240_000;
+const timeoutMs = 360_000;
 const values = {
   resources: { requests: { cpu: "10m" } },
   logins: { secret: "users" },
-  backup: { claim: "backups", schedule: "@every 20s", keep },
+  backup: { claim: "backups", schedule: "* * * * *", keep },
 };
 
 function install({ namespace }: Ensemble): Promise<string> {

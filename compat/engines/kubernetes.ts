@@ -1,6 +1,7 @@
 // Runs docs/deploy/kubernetes.yaml and the chart on a real Kubernetes of one node. Arguments choose parts.
 //
-//   npx tsx compat/engines/kubernetes.ts [manifest] [plain] [secured] [kerberos] [scaling] [copy] [recovery] [api]
+//   npx tsx compat/engines/kubernetes.ts [manifest] [plain] [secured] [kerberos]
+//     [scaling] [copy] [recovery] [api]
 import assert from "node:assert/strict";
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
