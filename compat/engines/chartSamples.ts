@@ -93,11 +93,14 @@ export async function parse<T>(yaml: string): Promise<T[]> {
   return JSON.parse(await call(join(kubernetesTools(), "python"), ["-c", script], yaml));
 }
 
-/** Returns the value at a dotted path. The index -1 is the last element of an array. */
+/** Returns the value at a dotted path. An array element is selected by its index or its `name`. */
 export function field(value: unknown, path: string): unknown {
-  return path
-    .split(".")
-    .reduce((at, key) => (key === "-1" && Array.isArray(at) ? at.at(-1) : Object(at)[key]), value);
+  let found = value;
+  for (const key of path.split(".")) {
+    const named: unknown = Array.isArray(found) ? found.find((each) => each.name === key) : undefined;
+    found = named ?? Object(found)[key];
+  }
+  return found;
 }
 
 /** Extracts the first version of the chart from Git, and returns its path. Requires the full history. */

@@ -49,10 +49,10 @@ async function checkPlatformValues(): Promise<void> {
     "topologySpreadConstraints.length": 1,
     "topologySpreadConstraints.0.topologyKey": "rack",
     "topologySpreadConstraints.0.labelSelector": field(all, "StatefulSet/zookeeper.spec.selector"),
-    "containers.0.env.-1": values.extraEnv[1],
+    "containers.0.env.NOTE": values.extraEnv[1],
     "containers.0.envFrom": values.extraEnvFrom,
-    "containers.0.volumeMounts.-1": values.extraVolumeMounts[0],
-    "volumes.-1": values.extraVolumes[0],
+    "containers.0.volumeMounts.kerberos": values.extraVolumeMounts[0],
+    "volumes.kerberos": values.extraVolumes[0],
   });
   assertFields(all, {
     "StatefulSet/zookeeper.spec.minReadySeconds": 10,
@@ -65,7 +65,7 @@ async function checkPlatformValues(): Promise<void> {
     "Service/zookeeper.metadata.annotations.balancer": text,
     "Service/zookeeper.spec.ports": [{ name: "client", port: 80, targetPort: 2181 }],
     "Service/zookeeper-internal.spec.type": "ClusterIP",
-    "Service/zookeeper-internal.spec.ports.-1.port": 8080,
+    "Service/zookeeper-internal.spec.ports.admin.port": 8080,
     "Service/zookeeper-internal.metadata.annotations.balancer": undefined,
   });
   for (const resource of Object.values(all))
@@ -118,7 +118,7 @@ export async function checkValues(directory: string): Promise<void> {
         "app.kubernetes.io/component": "server",
       },
       volumeClaimTemplates: ["data", "datalog"].map((name) => ({ metadata: { name }, spec: claim })),
-      "template.spec.containers.0.env.1.value":
+      "template.spec.containers.0.env.ZABRA_MEMBER_ADDRESS.value":
         "zookeeper-{ordinal}.zookeeper-members.default.svc.cluster.local:2888:3888",
     });
   });
@@ -137,7 +137,7 @@ export async function checkValues(directory: string): Promise<void> {
     assert.doesNotMatch(Object.keys(all).join(), /zookeeper|Role|ServiceAccount/);
     assertFields(field(all["StatefulSet/no"], podSpec), {
       serviceAccountName: "ours",
-      "containers.0.env.1.value": "no-{ordinal}.no-members.default.svc.corp:2888:3888",
+      "containers.0.env.ZABRA_MEMBER_ADDRESS.value": "no-{ordinal}.no-members.default.svc.corp:2888:3888",
     });
   });
   await check("warns about two servers, but not about three", async () => {
