@@ -83,6 +83,7 @@ zabra.console: true
 {{/* The variables for client commands, and extraEnv. Kubernetes rejects or silently drops a duplicate variable. */}}
 {{- define "zabra.extraEnv" -}}
 {{- $reserved := list "ZABRA_STATEFULSET" "ZABRA_MEMBER_ADDRESS" "ZABRA_POD" "ZABRA_CONNECT_STRING" "ZOO_SERVERS" "ZOO_MY_ID"
+  "ZABRA_SIZE_DIR" "ZABRA_NAMESPACE" "ZABRA_SCALE_COMMAND" "ZABRA_ADOPT_VOLUMES"
   "ZOO_SUPER_PASSWORD" "ZOO_SUPER_PASSWORD_FILE" "ZOO_CONF_DIR" "ZOO_DATA_DIR" "ZOO_DATA_LOG_DIR" }}
 {{- range include "zabra.config" . | fromYamlArray }}
 {{- $reserved = append $reserved .name }}
