@@ -113,7 +113,7 @@ export function takeFingerprint({ tree, sessions }: StoredState, zxid: bigint): 
 }
 
 /**
- * Looks for evidence that `state` continues the state of `earlier`. A higher zxid is no evidence, because every
+ * Looks for evidence that `state` continues the state of `earlier`. A higher zxid proves nothing, as every
  * ensemble counts from the start. Timestamps are only compared for equality, so a wrong clock does no harm.
  *
  * @param logDirectory Holds the transaction logs of `state`, if it has any.
