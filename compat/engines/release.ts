@@ -26,6 +26,8 @@ const withNetwork = apart.filter((word) => word !== "--net");
 mkdirSync(copy);
 const copying = 'git ls-files -z | xargs -0 cp -a --parents -t "$0" && cp -a node_modules "$0"';
 await run(["sh", "-c", copying, copy], { cwd: root });
+// The first check needs a changelog without pending notes.
+await type("sed -i '/^## Next$/d' CHANGELOG.md");
 await type(
   "git init -q; git config user.name a; git config user.email a@example.com; git add .; git commit -qm a",
 );
