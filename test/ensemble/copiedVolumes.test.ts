@@ -237,12 +237,24 @@ describe("copied volumes", function () {
     await Promise.all([ofCopy.close(), ofOriginal.close()]);
   });
 
-  it("rejects a corrupt location file", async () => {
-    const pod = createPod(production);
-    await pod.prepare();
-    writeFileSync(join(pod.dataDir, "members.location"), "");
-    expect(await outcomeOf(pod)).to.include("members.location is corrupt; delete it");
+  it("are rejected if they were copied over a volume that has run in the new deployment", async () => {
+    const [original, copy] = [createPod(production), createPod(staging)];
+    original.store(original.servers);
+    moveToStaging(copy);
+    await copy.prepare();
+    cpSync(original.dataDir, copy.dataDir, { recursive: true });
+    expect(await outcomeOf(copy)).to.include("comes from another deployment");
   });
+
+  for (const more of [[], [external]])
+    it(`${more.length > 0 ? "reject" : "ignore"} a corrupt location file with ${more.length} members added by hand`, async () => {
+      const pod = createPod(production);
+      pod.store([...pod.servers, ...more]);
+      writeFileSync(join(pod.dataDir, "members.location"), "");
+      expect(await outcomeOf(pod)).to.include(
+        more.length > 0 ? "members.location is corrupt; delete it" : "version=1",
+      );
+    });
 
   it("are reported by the doctor, which does not contact the original servers", async () => {
     let connections = 0;

@@ -1,6 +1,8 @@
 import { createHash } from "node:crypto";
 import { existsSync, readdirSync, readFileSync, rmSync } from "node:fs";
 import { basename, join, resolve } from "node:path";
+import type { QuorumConfig } from "../../core/quorum/quorumConfig.ts";
+import { hasQuorumAddressesOf } from "../../core/quorum/quorumServer.ts";
 import { readTextFile, trimBlanks } from "../textFile.ts";
 import { parseJavaProperties } from "./propertiesSyntax.ts";
 import { plainLines } from "./correctedLines.ts";
@@ -68,6 +70,14 @@ function membersOf(configFile: string): readonly string[] {
 
 function markOf(members: readonly string[]): string {
   return markStart + createHash("sha256").update(members.join("\n")).digest("hex");
+}
+
+/** Lists without a common address most likely belong to an ensemble and its copy. */
+export function haveCommonAddress(first: QuorumConfig, second: QuorumConfig): boolean {
+  const others = [...second.servers.values()];
+  return [...first.servers.values()].some((server) =>
+    others.some((other) => hasQuorumAddressesOf(server, other)),
+  );
 }
 
 /** A list of members in dataDir. */

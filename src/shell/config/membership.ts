@@ -1,11 +1,11 @@
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { QuorumConfig } from "../../core/quorum/quorumConfig.ts";
-import { hasQuorumAddressesOf, parseQuorumServer } from "../../core/quorum/quorumServer.ts";
+import { parseQuorumServer } from "../../core/quorum/quorumServer.ts";
 import { ZabraError } from "../../core/zabraError.ts";
 import { buildEnsemble, type EnsembleConfig } from "./ensembleConfig.ts";
 import type { ConfigEntry } from "./applyKeys.ts";
-import { findKeptMembers, type KeptMembers } from "./membersInDataDir.ts";
+import { findKeptMembers, haveCommonAddress, type KeptMembers } from "./membersInDataDir.ts";
 import { listenHost, type ListenAddress } from "./listenAddress.ts";
 import { readMyid } from "./myid.ts";
 import { readPropertiesFile } from "./zooCfg.ts";
@@ -149,12 +149,8 @@ function keptMembers(
  * copied from another ensemble, which this server must not join.
  */
 function rejectForeignList(settings: Settings, configFile: string, file: string): void {
-  const [configured, stored] = [memberEntries(settings), readDynamicFile(settings, file, file)].map(
-    (entries) => [
-      ...QuorumConfig.fromEntries(entries.map(({ key, value }) => [key, value])).servers.values(),
-    ],
-  );
-  if (stored.some((server) => configured.some((other) => hasQuorumAddressesOf(server, other)))) return;
+  if (haveCommonAddress(configOf(memberEntries(settings)), configOf(readDynamicFile(settings, file, file))))
+    return;
   throw new ZabraError(
     `${file} lists the members of another ensemble: it has no address in common with the members of ${configFile}`,
     `if this data is a copy, delete ${file.replace(/\w+$/, "*")} on all servers of the copy. Otherwise, configure the members of that file`,
@@ -162,12 +158,16 @@ function rejectForeignList(settings: Settings, configFile: string, file: string)
   );
 }
 
+function configOf(entries: readonly ConfigEntry[]): QuorumConfig {
+  return QuorumConfig.fromEntries(entries.map(({ key, value }) => [key, value]));
+}
+
 /** Whether zoo.cfg, or the file that it names, has the same members as the given file. */
 function namesMembersOf(settings: Settings, file: string): boolean {
-  const textOf = (entries: readonly ConfigEntry[]): string =>
-    QuorumConfig.fromEntries(entries.map(({ key, value }) => [key, value])).fileText;
   try {
-    return textOf(memberEntries(settings)) === textOf(readDynamicFile(settings, file, file));
+    return (
+      configOf(memberEntries(settings)).fileText === configOf(readDynamicFile(settings, file, file)).fileText
+    );
   } catch {
     // Only the list that counts has to be right.
     return false;

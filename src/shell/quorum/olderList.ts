@@ -2,7 +2,7 @@ import { QuorumConfig } from "../../core/quorum/quorumConfig.ts";
 import { noNode } from "../../core/tree/nodeRef.ts";
 import type { Tree } from "../../core/tree/tree.ts";
 import { ZabraError } from "../../core/zabraError.ts";
-import { findKeptMembers } from "../config/membersInDataDir.ts";
+import { findKeptMembers, haveCommonAddress } from "../config/membersInDataDir.ts";
 import type { EnsembleConfig } from "../config/serverConfig.ts";
 
 /**
@@ -20,6 +20,11 @@ export function olderListWarning(
   if (agreed === null || agreed.version === 0n || agreed.fileText === config.fileText) return null;
   // The configuration has told of a newer list that is kept in dataDir.
   if (findKeptMembers(configFile, dataDir) !== null) return null;
+  if (!haveCommonAddress(config, agreed))
+    return (
+      `the data was written by an ensemble with other addresses (${agreed.fileText.replaceAll("\n", " ")}), and this server ` +
+      `uses the members in ${configFile}. For a copy or a restored backup, that is correct: do not configure the original addresses`
+    );
   return (
     `${configFile} has an older list of members than the data, and counts. If a reconfiguration was forgotten, two leaders ` +
     `are possible: stop all servers, and write these lines into it: ${agreed.fileText.replaceAll("\n", " ")}`

@@ -96,7 +96,6 @@ function findOriginalMember(
   domain: string,
   mayAdopt: boolean,
 ): QuorumServer | null {
-  const stored = readLocation(dataDir);
   const { sid, config, lastSeenConfig, isStatic } = ensemble;
   const isLocal = (server: QuorumServer): boolean => hasSameAddresses(server, serverOf(server.sid), domain);
   const members = [...config.servers.values(), ...(lastSeenConfig?.servers.values() ?? [])];
@@ -105,9 +104,11 @@ function findOriginalMember(
   if (original === undefined) return null;
   // During a rolling change of addresses, a leader that has not restarted yet may send the old ones again.
   if (mayAdopt && original.sid === sid) return original;
-  if (stored !== null) return stored.domain === domain && isLocal(stored.server) ? null : original;
-  // Earlier releases stored no location. Their volumes have not moved if this server's address is unchanged,
-  // or if the list was written under the present configuration.
+  const stored = readLocation(dataDir);
+  if (stored !== null && (stored.domain !== domain || !isLocal(stored.server))) return original;
+  // A matching location proves nothing: earlier releases stored none, and the list may have been copied
+  // over it. The list belongs here if this server's address is unchanged, or if it was written under this
+  // configuration.
   const isInPlace =
     (original.sid !== sid && members.some(isLocal)) ||
     findKeptMembers(configFile, dataDir)?.isInForce === true ||

@@ -5,12 +5,16 @@ import { QuorumConfig } from "../../core/quorum/quorumConfig.ts";
 import { noNode } from "../../core/tree/nodeRef.ts";
 import type { Tree } from "../../core/tree/tree.ts";
 import { versionOfFile } from "../../shell/config/dynamicFileNames.ts";
+import { haveCommonAddress } from "../../shell/config/membersInDataDir.ts";
 import type { ServerConfig } from "../../shell/config/serverConfig.ts";
 import { shellWord } from "../../shell/shellWord.ts";
 import type { Finding } from "./diagnosis.ts";
 
 /** Where the members of an ensemble keep their configuration among the znodes. */
 export const configPath = "/zookeeper/config";
+
+const copyWarning =
+  ". If this data is a copy, change nothing: the next step would join the original ensemble";
 
 /** Reads a configuration of an ensemble. Null if there is none in the data. */
 export function parseMembers(data: Uint8Array | null): QuorumConfig | null {
@@ -36,7 +40,7 @@ export function memberFindings({ ensemble, source }: ServerConfig, tree: Tree): 
       findings.push({
         kind: "member",
         weight: "todo",
-        cause: `${file} describes a server alone, and the data belongs to an ensemble of ${stored.servers.size} servers`,
+        cause: `${file} describes a server alone, and the data belongs to an ensemble of ${stored.servers.size} servers${copyWarning}`,
         loss: "nothing yet: started like this, the server writes transactions that the others never get",
         next: `write its members into ${file}: printf '%s\\n' '' ${lineText(stored)} >> ${shellWord(file)}`,
       });
@@ -47,7 +51,7 @@ export function memberFindings({ ensemble, source }: ServerConfig, tree: Tree): 
     findings.push({
       kind: "member",
       weight: "todo",
-      cause: `${file} has the members of version ${formatHex(version)}, and the ensemble has agreed on version ${formatHex(stored.version)}`,
+      cause: `${file} has the members of version ${formatHex(version)}, and the ensemble has agreed on version ${formatHex(stored.version)}${haveCommonAddress(stored, ensemble.config) ? "" : copyWarning}`,
       loss: "nothing; this member may look for the others at old addresses",
       next: `correct its lines server.N, one line for each: ${lineText(stored)}`,
     });

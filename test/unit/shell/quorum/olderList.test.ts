@@ -27,6 +27,13 @@ describe("a zoo.cfg with another list of members than the data", () => {
     );
   });
 
+  it("does not advise a copy to configure the addresses of the original ensemble", () => {
+    const warning = warningFor(`${three.replaceAll("127.0.0.1", "10.0.0.1")}\nversion=100000005`);
+    expect(warning)
+      .to.include("do not configure the original addresses")
+      .and.not.include("write these lines");
+  });
+
   it("gives none if the list is the same, was never agreed on, or is changed by hand", () => {
     const two = `${line(1)}\n${line(2)}\nversion=100000005`;
     expect(warningFor(`${three}\nversion=100000000`)).to.equal(null);
