@@ -31,6 +31,11 @@ export class PeerHistory implements LearnerHistory, LeaderHistory {
   canBeCut = true;
   /** Whether the data still comes from the last restore, and not from a leader. */
   isRestored = false;
+  /**
+   * The version of the configuration under which this process last served clients. Null if it has not, or if
+   * its data has been truncated, replaced or reloaded since.
+   */
+  servedConfigVersion: bigint | null = null;
   readonly #config: StoredConfigs;
   readonly #ports: PeerPorts;
   readonly #clock: Clock;
@@ -120,6 +125,7 @@ export class PeerHistory implements LearnerHistory, LeaderHistory {
 
   /** Truncates log and tree to `zxid`. `done(false)`: that was impossible, and nothing has changed. */
   truncate(zxid: bigint, done: (isCut: boolean) => void): void {
+    this.servedConfigVersion = null;
     assert(this.#log.isAllLogged, "the log was truncated while transactions were on their way to the disk");
     this.#ports.disk.truncate(zxid, (isCut) => {
       this.canBeCut = isCut;
@@ -132,6 +138,7 @@ export class PeerHistory implements LearnerHistory, LeaderHistory {
   }
 
   receiveSnapshot(zxid: bigint, done: () => void): void {
+    this.servedConfigVersion = null;
     assert(this.#log.isAllLogged, "a snapshot was received while transactions were on their way to the disk");
     this.data.committedLog.clear();
     this.isRestored = false;

@@ -49,6 +49,8 @@ export class QuorumPeer implements RoleOwner, LookingMember {
   readonly #changes: ConfigChanges;
   readonly #search = new LeaderSearch();
   readonly times: ElectionTimes;
+  /** What the I/O layer may read of the history. */
+  readonly dataState: Readonly<Pick<PeerHistory, "servedConfigVersion" | "needsSnapshot">>;
   readonly #restoring: Restoring;
   readonly #commitPoint: CommitPoint;
   /**
@@ -76,6 +78,7 @@ export class QuorumPeer implements RoleOwner, LookingMember {
       oracle,
     );
     this.#history = new PeerHistory(data, this.#config, ports, clock);
+    this.dataState = this.#history;
     this.#restoring = new Restoring(setup, ports, clock);
     const parts = { setup, config: this.#config, history: this.#history, ports, clock, owner: this };
     this.#learning = new MasterFinder(parts, random, misfits);
@@ -382,6 +385,8 @@ export class QuorumPeer implements RoleOwner, LookingMember {
     if (this.#restoring.isSafe) this.#restoring.end(true);
     this.#search.begin(this.#clock.monotonicMs);
     this.times.ended(server !== null);
+    if (isDirty) this.#history.servedConfigVersion = null;
+    else if (server !== null) this.#history.servedConfigVersion = this.config.version;
     this.#commitPoint.onRoleOver();
     server?.endRole();
     if (server !== null) this.#looking.onRoleOver(server);

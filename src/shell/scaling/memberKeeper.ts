@@ -129,12 +129,14 @@ export class MemberKeeper {
     if (life.state !== "serving" || contact.state !== "looking") return;
     // If the other voter is running, an ordinary election succeeds first.
     if (contact.forMs < this.#context.config.sessions.tickTimeMs) return;
+    const { servedConfigVersion, needsSnapshot } = peer.dataState;
     const state = {
       sid: ensemble.sid,
       config: peer.config,
       replicas,
       currentEpoch: peer.currentEpoch,
-      isIntact: peer.lastZxid !== -1n && !contact.damage && !contact.waitReason,
+      servedConfigVersion,
+      isIntact: peer.lastZxid !== -1n && !contact.damage && !contact.waitReason && !needsSnapshot,
       lastSeen: sidsUpTo(sidMax).filter((sid) => peer.proposedAddressesOf(sid).length > 0),
     };
     const config = soleSurvivorConfig(state, serverOf);

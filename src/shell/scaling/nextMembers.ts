@@ -1,4 +1,4 @@
-import { epochOf, zxidOf } from "../../../protocol/longs.ts";
+import { zxidOf } from "../../../protocol/longs.ts";
 import { QuorumConfig } from "../../core/quorum/quorumConfig.ts";
 import type { QuorumServer } from "../../core/quorum/quorumServer.ts";
 import { hasSameAddresses } from "./memberAddresses.ts";
@@ -70,6 +70,8 @@ export interface SurvivorState {
   readonly config: QuorumConfig;
   readonly replicas: number;
   readonly currentEpoch: number;
+  /** See `PeerHistory.servedConfigVersion`. */
+  readonly servedConfigVersion: bigint | null;
   /** False if the server's data is missing, corrupt or unverified. */
   readonly isIntact: boolean;
   /** The members of the last proposed configuration, or of `config` if none is pending. */
@@ -83,12 +85,12 @@ export interface SurvivorState {
  * it. The version is higher than any that the other voter can have, and lower than every future zxid.
  */
 export function soleSurvivorConfig(state: SurvivorState, serverOf: Scaling["serverOf"]): QuorumConfig | null {
-  const { sid, config, replicas, currentEpoch, isIntact, lastSeen } = state;
+  const { sid, config, replicas, currentEpoch, servedConfigVersion, isIntact, lastSeen } = state;
   const own = ownMembers(config, serverOf);
   const isPair = config.servers.size === 2 && own.length === 2 && config.votingMembers.has(sid);
   const isSettled = lastSeen.includes(sid) && lastSeen.every((member) => own.includes(member));
-  // A server can learn a configuration from a vote, without having synchronized with its leader.
-  const hasSynced = config.version > 0n && currentEpoch >= Math.max(1, epochOf(config.version));
+  // Files prove nothing: they may have been repaired, or restored from an older copy, before the start.
+  const hasSynced = config.version > 0n && servedConfigVersion === config.version;
   if (sid !== 1n || replicas !== 1 || !isPair || !isSettled || !isIntact || !hasSynced) return null;
   return new QuorumConfig([serverOf(sid)], zxidOf(currentEpoch + 1, 0));
 }

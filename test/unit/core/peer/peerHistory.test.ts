@@ -28,7 +28,7 @@ describe("PeerHistory", () => {
   const config = QuorumConfig.fromText("server.1=a:1:2\nserver.2=b:1:2");
   const none = { saveProposed: () => undefined, saveCommitted: () => undefined };
 
-  it("applies what a synchronisation has logged as soon as it is on disk, whatever has become of the role", () => {
+  function createHistory(): { history: PeerHistory; data: PeerData; did: string[] } {
     const tree = new DataTree({
       digestEnabled: false,
       extendedTypesEnabled: false,
@@ -42,7 +42,7 @@ describe("PeerHistory", () => {
     const disk = new Proxy({} as PeerPorts["disk"], {
       get: (_, name) => (zxid: bigint) => void did.push(`${String(name)} ${zxid}`),
     });
-    const ports = { disk } as PeerPorts;
+    const ports = { disk, master: { beginSnapshot: () => null } } as PeerPorts;
     const clock = { monotonicMs: 0, wallMs: 0 };
     const history = new PeerHistory(
       data,
@@ -50,6 +50,19 @@ describe("PeerHistory", () => {
       ports,
       clock,
     );
+    return { history, data, did };
+  }
+
+  for (const change of ["truncate", "receiveSnapshot"] as const)
+    it(`forgets the served configuration as soon as ${change} begins`, () => {
+      const { history } = createHistory();
+      history.servedConfigVersion = 5n;
+      history[change](0n, () => expect.fail("the synchronization was interrupted"));
+      expect(history.servedConfigVersion).to.equal(null);
+    });
+
+  it("applies what a synchronisation has logged as soon as it is on disk, whatever has become of the role", () => {
+    const { history, data, did } = createHistory();
     const committed = [1n, 2n].map((zxid) => ({ zxid, data: setRoot(zxid) }));
     history.logAndApply(committed, () => did.push("done"));
     // The role ends here, and the next election waits for the same moment.

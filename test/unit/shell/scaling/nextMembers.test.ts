@@ -90,6 +90,7 @@ describe("soleSurvivorConfig", () => {
     config: listOf("12").withVersion(0x3_00000005n),
     replicas: 1,
     currentEpoch: 4,
+    servedConfigVersion: 0x3_00000005n,
     isIntact: true,
     lastSeen: sids("12"),
   };
@@ -106,7 +107,8 @@ describe("soleSurvivorConfig", () => {
     "a larger configuration may be active": { lastSeen: sids("123") },
     "a configuration without it may be active": { lastSeen: sids("2") },
     "its data is not intact": { isIntact: false },
-    "it only heard of the configuration": { currentEpoch: 2 },
+    "it only heard of the configuration": { servedConfigVersion: 0x2_00000001n },
+    "it has restarted, or its log was truncated, since it last served": { servedConfigVersion: null },
     "the other member was added by hand": { config: listOf("19"), lastSeen: sids("19") },
     "two servers are wanted": { replicas: 2 },
     "it is the server that leaves": { sid: 2n },
