@@ -67,7 +67,10 @@ export async function checkScaling(ensemble: Ensemble): Promise<void> {
     const shell = await findInLog(ensemble, "zookeeper-0", /open a shell on the volumes with `([^`]+)`/);
     const refill = await findInLog(ensemble, "zookeeper-0", /refills this server after `([^`]+)`/);
     const doctor = "zabra doctor /data --logs /datalog";
-    assert.match(await runAsTyped(shell.replace("-- sh;", `-- ${doctor};`)), /there is no log in/);
+    assert.match(
+      await runAsTyped(shell.replace("-- sh;", `-- ${doctor};`)),
+      /is not in order[^]*its logs in \/datalog\/version-2 are gone/,
+    );
     await runAsTyped(refill);
     await ensemble.settled(3);
     await assertDataKept(0);

@@ -145,9 +145,11 @@ async function runUntilClosed(
 ): Promise<ExitCode> {
   const advice = doctorAdvice(command, loaded.config.disk.dataDir);
   const [{ programLog }, { runServer }] = await Promise.all([import("../log/programLog.ts"), loadServer()]);
+  const pod = process.env["ZABRA_STATEFULSET"] ? await import("../scaling/podAdvice.ts") : null;
   const { log, started } = programLog(options);
   const forgetErrors = logProcessErrors(log);
-  for (const { level: noticeLevel, text } of loaded.notices) log[noticeLevel](text);
+  for (const { level, text } of loaded.notices)
+    log[level](pod === null || level === "info" ? text : pod.adaptWarningToPod(text, process.env));
   let atWork: RunHooks["atWork"];
   // The format may also come from an option or a variable.
   const withFormat = ({ config }: LoadedConfig): ServerConfig => ({

@@ -66,7 +66,7 @@ export async function settleFounding(
  * Throws a ZabraError if a member has lost the volume of its logs alone. With its last snapshot it would
  * vote, although it has forgotten the writes that it has acknowledged since then.
  */
-export function refuseLostLogs({ dataDir, dataLogDir }: DiskConfig): void {
+export function refuseLostLogs({ dataDir, dataLogDir }: Pick<DiskConfig, "dataDir" | "dataLogDir">): void {
   const logs = join(dataLogDir, "version-2");
   if (existsSync(logs) || lacksData(dataDir) || !existsSync(join(dataDir, "version-2", "currentEpoch")))
     return;

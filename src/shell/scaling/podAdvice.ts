@@ -29,3 +29,12 @@ export function startupAdviceForPod(error: unknown, env: Environment): string | 
     ? `. ${commands.refillHint(sid)}. Otherwise, ${shell}`
     : `. For details, ${shell}`;
 }
+
+/** Adds to a configuration warning how to act on it in a pod. Returns it unchanged outside a pod. */
+export function adaptWarningToPod(text: string, env: Environment): string {
+  const commands = findOwnPod(env)?.commands;
+  if (commands === undefined || /\b(kubectl|helm) /.test(text)) return text;
+  if (text.includes("with three voters")) return `${text}. To scale up, ${commands.scale(3n)}`;
+  const hint = text.includes("Set up a firewall") ? commands.firewallHint : commands.settingsHint;
+  return `${text}. In this pod, ${hint}`;
+}

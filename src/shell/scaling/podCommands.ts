@@ -22,10 +22,8 @@ export class PodCommands implements OperatorSteps {
 
   /** Helm owns `spec.replicas`: after `kubectl scale`, Helm 4 fails with a field conflict. */
   scale(replicas: bigint): string {
-    const helm = this.#env["ZABRA_SCALE_COMMAND"];
-    return helm
-      ? `run this with the chart that you installed: ${helm.replaceAll("{replicas}", `${replicas}`)}`
-      : `run: ${this.#kubectl} scale statefulset/${this.#set} --replicas=${replicas}`;
+    const lead = this.#env["ZABRA_SCALE_COMMAND"] ? "run this with the chart that you installed" : "run";
+    return `${lead}: ${this.#scaleCommand(`${replicas}`)}`;
   }
 
   initialize(sids: readonly bigint[], dataDir: string): string {
@@ -60,13 +58,22 @@ export class PodCommands implements OperatorSteps {
    * Returns the command that runs `command` on the volumes of a server that does not start. `kubectl exec`
    * needs a running container, so it uses a temporary copy of the pod, which has no zoo.cfg.
    */
-  execInCopy(sid: bigint, command: string): string {
+  execInCopy(sid: bigint, command: string, before: readonly string[] = []): string {
     const [kubectl, pod] = [this.#kubectl, this.#pod(sid)];
     return (
       `${kubectl} debug ${pod} --copy-to=${pod}-debug --same-node --container=zookeeper --profile=restricted ` +
       `-- sleep 3600 && ${kubectl} wait --for=condition=Ready --timeout=5m pod/${pod}-debug && ` +
+      before.map((step) => `${step} && `).join("") +
       `${kubectl} exec -it ${pod}-debug -- ${command}; ${kubectl} delete pod ${pod}-debug --now`
     );
+  }
+
+  /** Like `execInCopy`, for a running server. A StatefulSet cannot stop one pod, so all are stopped. */
+  execWhileStopped(sid: bigint, command: string): string {
+    const size = `size=$(${this.#kubectl} get statefulset/${this.#set} -o 'jsonpath={.spec.replicas}')`;
+    const wait = `${this.#kubectl} wait --for=delete --timeout=5m pod/${this.#pod(sid)}`;
+    const run = this.execInCopy(sid, command, [this.#scaleCommand("0"), wait]);
+    return `${size} && { ${run}; ${this.#scaleCommand("$size")}; }`;
   }
 
   restart(sids: readonly bigint[]): string {
@@ -90,6 +97,21 @@ export class PodCommands implements OperatorSteps {
     return this.#env["ZABRA_SCALE_COMMAND"]
       ? "zoo.cfg is generated, so change settings in the chart's values (config, tls or logins) and run helm upgrade"
       : `zoo.cfg is generated, so change settings in ZOO_CFG_EXTRA: ${this.#kubectl} edit statefulset/${this.#set}`;
+  }
+
+  /** Says what protects the quorum and election ports of a pod. */
+  get firewallHint(): string {
+    const policy = "a NetworkPolicy is such a firewall, if the cluster's network plugin enforces it";
+    return this.#env["ZABRA_SCALE_COMMAND"]
+      ? `${policy}. The chart creates one unless networkPolicy.enabled is false. To require certificates, see "TLS" in the chart's README`
+      : `${policy}. The manifest includes one`;
+  }
+
+  #scaleCommand(replicas: string): string {
+    const helm = this.#env["ZABRA_SCALE_COMMAND"];
+    return helm
+      ? helm.replaceAll("{replicas}", () => replicas)
+      : `${this.#kubectl} scale statefulset/${this.#set} --replicas=${replicas}`;
   }
 
   /** A claim is deleted only after its pod, so the first command must not wait. */

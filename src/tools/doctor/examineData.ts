@@ -1,9 +1,11 @@
 import { charsetHint } from "../../core/java/jvmCharset.ts";
 import { errorText } from "../../core/thrown.ts";
+import { ZabraError } from "../../core/zabraError.ts";
 import { ownerText } from "../../shell/disk/folderOwner.ts";
 import { userOfFolder } from "../../shell/disk/folderLock.ts";
 import { nodeFileSystem } from "../../shell/disk/nodeFileSystem.ts";
 import { checkOversizedZnodes } from "../../shell/limits/oversizedZnodes.ts";
+import { refuseLostLogs } from "../../shell/scaling/founding.ts";
 import { wallMs } from "../../node/realTime.ts";
 import { clockFindings } from "./clockFindings.ts";
 import type { DataPlace } from "./dataPlace.ts";
@@ -32,6 +34,9 @@ export async function examineData(name: string, place: DataPlace): Promise<DataD
     return { name, findings: [unread], state: null, usedBy: null, repair: null, start: null };
   const user = (await userOfFolder(place.dataDir)) ?? (await userOfFolder(place.dataLogDir));
   const usedBy = user === null ? null : ownerText(user);
+  const lostLogs = usedBy === null ? findLostLogs(place) : null;
+  if (lostLogs !== null)
+    return { name, findings: [lostLogs], state: null, usedBy, repair: null, start: null };
   const { isEmpty, findings } = layoutFindings(place);
   if (isEmpty) return { name, findings, state: null, usedBy, repair: null, start: null };
   findings.push(...(await surroundings(place)));
@@ -50,6 +55,21 @@ export async function examineData(name: string, place: DataPlace): Promise<DataD
       findings.push({ kind: "disk", weight: "refused", cause, loss: "not known", next });
       return { name, findings, state: null, usedBy, repair: null, start: null };
     }
+  }
+}
+
+/** Unlike other servers, a member of an automatically scaled ensemble does not start without its logs. */
+function findLostLogs(place: DataPlace): Finding | null {
+  if (!process.env["ZABRA_MEMBER_ADDRESS"]) return null;
+  try {
+    refuseLostLogs(place);
+    return null;
+  } catch (error) {
+    // The other checks report a directory that cannot be read.
+    if (!(error instanceof ZabraError)) return null;
+    const loss =
+      "nothing if the logs come back or a leader has the data; otherwise the writes after the last snapshot";
+    return { kind: "missing-log", weight: "refused", cause: error.reason, loss, next: error.advice };
   }
 }
 

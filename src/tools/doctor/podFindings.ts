@@ -1,4 +1,5 @@
 import type { Environment } from "../../shell/config/jvmOptionPlaces.ts";
+import { adaptWarningToPod } from "../../shell/scaling/podAdvice.ts";
 import { findOwnPod, type PodCommands } from "../../shell/scaling/podCommands.ts";
 import { shellWord } from "../../shell/shellWord.ts";
 import type { DataPlace } from "./dataPlace.ts";
@@ -12,6 +13,8 @@ interface Pod {
   readonly isRunning: boolean;
   readonly env: Environment;
 }
+
+const recheck = /; then: zabra --check-config .*/;
 
 /** Findings about this member's copy of the data, which a leader can replace. */
 const dataKinds: readonly FindingKind[] = [
@@ -36,8 +39,10 @@ export function adaptToPod(
   if (own === null) return findings;
   const pod = { ...own, place, isRunning: usedBy !== null, env };
   return findings.map((finding) => {
-    const { next } = finding;
-    if (next === null || /\b(kubectl|helm) /.test(next)) return finding;
+    const { cause, next } = finding;
+    if (cause.includes("Set up a firewall")) return { ...finding, next: own.commands.firewallHint };
+    if (next === null) return finding;
+    if (/\b(kubectl|helm) /.test(next)) return { ...finding, next: next.replace(recheck, "") };
     if (next.startsWith("if there was data before"))
       return { ...finding, loss: "nothing if the ensemble is new or a leader has the data", next: null };
     return { ...finding, next: adaptAdvice(finding, next, pod) };
@@ -54,15 +59,14 @@ function adaptAdvice({ kind, weight, cause }: Finding, next: string, pod: Pod): 
   if (kind === "volume") return next.replace(/du -xh.*/, inShell);
   if (kind === "owner")
     return `set fsGroup and runAsUser in the pod's security context, and then run: ${commands.restart([sid])}`;
-  if (kind === "configuration")
-    return `${next.replace(/; then: zabra --check-config .*/, "")}. In this pod, ${commands.settingsHint}`;
+  if (kind === "configuration") return adaptWarningToPod(next.replace(recheck, ""), pod.env);
   if (kind === "certificate") return next.replace(/( \(|; then: )zabra --check-config .*/, "");
   if (/^(correct its lines|write dynamicConfigFile|write its members)/.test(next))
     return `a new pod generates zoo.cfg again and gets the members from the leader: ${commands.restart([sid])}`;
   const [, down] = /^start those that do not answer.*?: server (\d+)/.exec(next) ?? [];
   if (down !== undefined)
     return `${next.replace(", or correct their lines server.N", "")}. To check one, ${commands.inspect(BigInt(down))}`;
-  if (cause.includes("there is no log in"))
+  if (/there is no log in|its logs in .* are gone/.test(cause))
     return `mount the volume of the logs again. ${commands.refillHint(sid)}`;
   const adapted = adaptCommands(next, pod);
   return dataKinds.includes(kind) && (weight === "refused" || kind === "digest")
@@ -73,9 +77,10 @@ function adaptAdvice({ kind, weight, cause }: Finding, next: string, pod: Pod): 
 /** Rewrites the commands within a sentence. */
 function adaptCommands(next: string, { commands, sid, place, isRunning, env }: Pod): string {
   const data = `${shellWord(place.dataDir)} --logs ${shellWord(place.dataLogDir)}`;
+  const doctor = `zabra doctor ${data} --repair`;
   const repair = isRunning
-    ? 'follow "Repairing a volume" in docs/deploying.md'
-    : `\`${commands.execInCopy(sid, `zabra doctor ${data} --repair`)}\``;
+    ? `\`${commands.execWhileStopped(sid, doctor)}\` (this stops all servers during the repair)`
+    : `\`${commands.execInCopy(sid, doctor)}\``;
   const passwordFile = env["ZOO_SUPER_PASSWORD_FILE"];
   const password = passwordFile ? `$(cat ${shellWord(passwordFile)})` : "$ZOO_SUPER_PASSWORD";
   const save =

@@ -2,6 +2,7 @@ import { statSync, type Stats } from "node:fs";
 import { ZabraError } from "../../core/zabraError.ts";
 import { ExitCode } from "../../shell/exitCodes.ts";
 import { wallMs } from "../../node/realTime.ts";
+import { findOwnPod } from "../../shell/scaling/podCommands.ts";
 import { fileError } from "../../shell/textFile.ts";
 import { connectionHelp, type ConnectionForm } from "../connection/connectionForm.ts";
 import { withProgress } from "../transfer/progressLine.ts";
@@ -111,7 +112,9 @@ async function repaired(found: Examined, yes: boolean): Promise<boolean> {
   if (usedBy !== null)
     throw new ZabraError(
       `a server uses ${place.dataDir}${usedBy}`,
-      `save its data${place.isMember ? " if it serves clients" : ""}, and stop it before a repair: ${place.saveCommand}`,
+      findOwnPod(process.env) === null
+        ? `save its data${place.isMember ? " if it serves clients" : ""}, and stop it before a repair: ${place.saveCommand}`
+        : "run the commands above from outside the pod",
       { code: "FAILED" },
     );
   process.stderr.write("\nThe repair\n");

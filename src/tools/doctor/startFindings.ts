@@ -144,7 +144,9 @@ const possibleGapLoss =
 /** Returns what the server would warn of. A server that runs writes the end of its log just now. */
 export function warningFindings(start: Rehearsal, isRunning: boolean): Finding[] {
   const { warnings, refusal, hasPossibleGap } = start;
-  return warnings.flatMap(({ message, reason: cause = message, code, file }) => {
+  return warnings.flatMap(({ message, reason = message, code, file }) => {
+    // The rehearsal creates nothing.
+    const cause = reason.replace("was missing and is made", "is missing, and a start would create it");
     let form = code && warningForms[code];
     if (isRunning && code === "TORN_LOG") return [];
     if (hasPossibleGap && code === "TORN_LOG") form = { ...warningForms.TORN_LOG, loss: possibleGapLoss };

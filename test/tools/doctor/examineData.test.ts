@@ -49,6 +49,24 @@ describe("the doctor's judgement of data", function () {
     expect(repair?.steps).to.have.length(1);
   });
 
+  it("reports that a scaled member without its log directory does not start", async () => {
+    await withCopy("damaged_torn_cut/data", async (folder) => {
+      const logs = join(folder, "logs");
+      mkdirSync(logs);
+      for (const name of readdirSync(join(folder, "version-2")))
+        if (name.startsWith("log.")) rmSync(join(folder, "version-2", name));
+      writeFileSync(join(folder, "version-2", "currentEpoch"), "0");
+      expect(JSON.stringify((await examine(folder, logs)).findings)).to.not.include("is made");
+      process.env["ZABRA_MEMBER_ADDRESS"] = "zk-{id}:2888:3888";
+      try {
+        expect(only((await examine(folder, logs)).findings, "missing-log").weight).to.equal("refused");
+      } finally {
+        delete process.env["ZABRA_MEMBER_ADDRESS"];
+      }
+      expect(readdirSync(logs)).to.deep.equal([]);
+    });
+  });
+
   it("takes a torn end for what it is", async () => {
     const { findings, state } = await examine(goldenDiskPath("damaged_torn_cut/data"));
     expect(only(findings, "torn-log")).to.include({ weight: "note", loss: "nothing that was acknowledged" });

@@ -1,6 +1,6 @@
 import { expect } from "chai";
 import { ZabraError } from "../../../src/core/zabraError.ts";
-import { startupAdviceForPod } from "../../../src/shell/scaling/podAdvice.ts";
+import { adaptWarningToPod, startupAdviceForPod } from "../../../src/shell/scaling/podAdvice.ts";
 import type { FindingKind } from "../../../src/tools/doctor/diagnosis.ts";
 import { adaptToPod } from "../../../src/tools/doctor/podFindings.ts";
 
@@ -43,6 +43,26 @@ describe("advice in a pod", () => {
     expect(adapt("damaged-log", "zabra doctor /conf/zoo.cfg --repair", null))
       .to.include("exec -it zoo-2-debug -- zabra doctor /data --logs /datalog --repair")
       .and.include("pvc data-zoo-2 datalog-zoo-2");
+  });
+
+  it("stops the servers to repair a running one, and restores their number", () => {
+    const helm = { ZABRA_SCALE_COMMAND: "helm upgrade zoo chart --set replicas={replicas}" };
+    expect(adapt("damaged-log", "zabra doctor /conf/zoo.cfg --repair", "", helm)).to.match(
+      /^`size=.* debug zoo-2 .*replicas=0 && .*--for=delete.* --repair; .*replicas=\$size; }`/,
+    );
+  });
+
+  it("does not append a command that only works in the pod to a kubectl command", () => {
+    const next = "run: kubectl get pods; then: zabra --check-config /conf/zoo.cfg";
+    expect(adapt("configuration", next, null)).to.equal("run: kubectl get pods");
+  });
+
+  it("says how to act on a configuration warning in the log", () => {
+    const chart = { ...env, ZABRA_SCALE_COMMAND: "helm" };
+    expect(adaptWarningToPod("zoo.cfg line 3: remove it", chart)).to.include("chart's values");
+    expect(adaptWarningToPod("Set up a firewall", chart)).to.include("networkPolicy.enabled");
+    expect(adaptWarningToPod("with three voters, one may fail", env)).to.match(/--replicas=3$/);
+    expect(adaptWarningToPod("remove it", {})).to.equal("remove it");
   });
 
   it("does not advise editing the generated zoo.cfg", () => {
