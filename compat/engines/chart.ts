@@ -123,7 +123,14 @@ await checkValues(folder);
 
 await check("wrong values are refused by name", async () => {
   const wrong: readonly (readonly [object, RegExp])[] = [
-    [{ replicaCount: 5 }, /replicaCount/],
+    [{ replicaCounts: 5 }, /replicaCounts/],
+    [{ replicaCount: 5, replicas: 3 }, /replicas is 3, but its alias replicaCount is 5/],
+    [{ serviceAccount: { create: false } }, /set serviceAccount.name/],
+    [{ serviceAccount: { automount: false, automountServiceAccountToken: true } }, /its alias/],
+    [{ podDisruptionBudget: { maxUnavailable: 2 } }, /leave 1 of 3 servers/],
+    [{ podDisruptionBudget: { minAvailable: 2 }, replicas: 4 }, /leave 2 of 4 servers/],
+    [{ terminationGracePeriodSeconds: 30 }, /terminationGracePeriodSeconds/],
+    [{ service: { nodePort: 30181 } }, /service.nodePort needs/],
     [{ replicas: "three" }, /replicas/],
     [{ storage: { size: "10" } }, /storage.size/],
     [{ image: { repository: "zabra:1" } }, /image.repository/],

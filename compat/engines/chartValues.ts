@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { cpSync, mkdirSync, writeFileSync } from "node:fs";
+import { cpSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { check } from "../ensemble/checks.ts";
 import { chart, field, parse, platformValues, render, samples, text } from "./chartSamples.ts";
@@ -103,7 +103,71 @@ async function checkReusedValues(directory: string): Promise<void> {
   assert.equal(await call("helm", args, JSON.stringify(values)), await render(values));
 }
 
+async function checkUsualNames(): Promise<void> {
+  const values = {
+    replicaCount: 5,
+    terminationGracePeriodSeconds: 90,
+    serviceAccount: { automountServiceAccountToken: false },
+    podDisruptionBudget: { maxUnavailable: 1 },
+    service: { type: "NodePort", nodePort: 30181 },
+  };
+  assertFields(await index(render(values)), {
+    "StatefulSet/zookeeper.spec.replicas": 5,
+    "ConfigMap/zookeeper-size.data.replicas": "5",
+    [`StatefulSet/zookeeper.${podSpec}.terminationGracePeriodSeconds`]: 90,
+    [`StatefulSet/zookeeper.${podSpec}.automountServiceAccountToken`]: false,
+    "PodDisruptionBudget/zookeeper.spec.maxUnavailable": 1,
+    "PodDisruptionBudget/zookeeper.spec.minAvailable": undefined,
+    "Service/zookeeper.spec.ports.client.nodePort": 30181,
+    "Service/zookeeper-internal.spec.ports.client.nodePort": undefined,
+  });
+  const tlsOnly = { tls: { secret: "keys" }, service: { port: 80 }, podDisruptionBudget: { enabled: false } };
+  assert.doesNotMatch(await render(tlsOnly), /zookeeper-internal|PodDisruptionBudget/);
+  const [, flags = ""] = /--reuse-values (.*)\{replicas\}/.exec(await render(values)) ?? [];
+  const args = ["template", "zookeeper", chart, "--values=-", ...`${flags}0`.split(" ")];
+  assertFields(await index(call("helm", args, JSON.stringify(values))), {
+    "StatefulSet/zookeeper.spec.replicas": 0,
+  });
+}
+
+/** Renders a copy of the chart in which `lookup` returns the given resources, by kind. */
+async function checkUpgradeGuards(directory: string): Promise<void> {
+  const copy = join(directory, "lookup");
+  cpSync(chart, copy, { recursive: true });
+  for (const name of ["size.yaml", "statefulSet.yaml"]) {
+    const file = join(copy, "templates", name);
+    const lookup = /lookup "\S+" ("\w+") \S+ (\$name|""|\([^)]*\))/g;
+    writeFileSync(file, readFileSync(file, "utf8").replaceAll(lookup, "(dig $1 dict $$.Values.global)"));
+  }
+  const upgrade = (global: object, values: object): Promise<string> =>
+    call("helm", ["template", "zookeeper", copy, "--values=-"], JSON.stringify({ ...values, global }));
+  const noToken = { serviceAccount: { automount: false } };
+  const stopped = {
+    StatefulSet: { spec: { replicas: 0 } },
+    ConfigMap: { data: { replicas: "0", lastReplicas: "3" } },
+    PersistentVolumeClaim: { items: [{ metadata: { name: "data-zookeeper-2" } }] },
+  };
+  const running = { ...stopped, StatefulSet: { spec: { replicas: 3 } } };
+  for (const live of [running, stopped]) {
+    assert.match(await upgrade(live, { ...noToken, replicas: 0 }), /lastReplicas: "3"/);
+    await assert.rejects(upgrade(live, { ...noToken, replicas: 2 }), /from 3 to 2 servers without/);
+    await upgrade(live, { replicas: 2 });
+  }
+  await assert.rejects(upgrade(stopped, { replicas: 1 }), /cannot start 1 of the 3 stopped members/);
+  await upgrade({ ...stopped, PersistentVolumeClaim: {} }, { ...noToken, replicas: 1 });
+  const oldPods = { ...running, Pod: { spec: { automountServiceAccountToken: false } } };
+  await assert.rejects(upgrade(oldPods, { replicas: 1 }), /without a service account token/);
+
+  const { digest } = platformValues.image;
+  const containers = [{ name: "zookeeper", image: `zabra:old@${digest}` }];
+  const pinned = { StatefulSet: { spec: { replicas: 3, template: { spec: { containers } } } } };
+  await upgrade(pinned, { image: { tag: "old", digest } });
+  await assert.rejects(upgrade(pinned, { image: { tag: "new", digest } }), /image.digest still pins/);
+}
+
 export async function checkValues(directory: string): Promise<void> {
+  await check("accepts the usual names, and the printed command overrides replicaCount", checkUsualNames);
+  await check("rejects upgrades that lose the quorum or have no effect", () => checkUpgradeGuards(directory));
   await check("platform values reach the resources, and text stays text", checkPlatformValues);
   await check("works as a subchart with global values", () => checkSubchart(directory));
   await check("renders the same with the defaults of the first version", () => checkReusedValues(directory));

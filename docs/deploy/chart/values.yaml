@@ -8,7 +8,7 @@ image:
   repository: zabra
   # Defaults to the chart's appVersion, or "latest" in a checkout.
   tag: ""
-  # Pins the image, such as sha256:0123... Takes precedence over the tag.
+  # Pins the image, such as sha256:0123... The chart rejects an upgrade that changes the tag but not the digest.
   digest: ""
   pullPolicy: IfNotPresent
   # Secret names. Added to imagePullSecrets.
@@ -30,7 +30,10 @@ commonLabels: {}
 commonAnnotations: {}
 
 # Three servers tolerate one failure, and five tolerate two. Two servers tolerate none. You can change it at any time.
-replicas: 3
+# Defaults to 3. replicaCount is accepted as an alias, and the chart fails if the two differ.
+replicas: null
+# At least 60, because a server that is scaled away waits for its removal.
+terminationGracePeriodSeconds: 60
 # How long a new pod must be ready before a rolling update continues.
 minReadySeconds: 0
 # RollingUpdate, or OnDelete if you want to replace the pods yourself.
@@ -60,6 +63,8 @@ service:
   type: ClusterIP
   # The plaintext client port. TLS is always on 2281.
   port: 2181
+  # A fixed node port for the plaintext port, or for the TLS port if that is the only one.
+  nodePort: null
   annotations: {}
   labels: {}
   loadBalancerClass: ""
@@ -98,6 +103,9 @@ console:
 # Blocks evictions that would break the quorum. With one or two servers, it blocks every eviction.
 disruptionBudget:
   enabled: true
+# Accepts `enabled` as an alias, and either minAvailable or maxUnavailable as a number of pods. The limit applies from
+# three servers on, and must leave a majority.
+podDisruptionBudget: {}
 
 # Spreads the servers across nodes and zones: preferred, required or none.
 spread:
@@ -125,9 +133,10 @@ networkPolicy:
 # Scaling requires the token and the Role. An ensemble of fixed size runs without them.
 serviceAccount:
   create: true
-  # Defaults to the name of the StatefulSet, or to "default" if create is false.
+  # Defaults to the name of the StatefulSet. Required if create is false, unless rbac.create is false too.
   name: ""
   annotations: {}
+  # automountServiceAccountToken is accepted as an alias.
   automount: true
 rbac:
   create: true

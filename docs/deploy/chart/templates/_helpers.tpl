@@ -60,6 +60,37 @@ annotations: {{- toYaml . | nindent 2 }}
 {{ .Values.logins.superSecret | default (printf "%s-super" (include "zabra.name" .)) }}
 {{- end }}
 
+{{/* Neither name has a default in values.yaml, because a default could not be told from a conflicting value. */}}
+{{- define "zabra.replicas" -}}
+{{- $sizes := list }}
+{{- range list .Values.replicas .Values.replicaCount }}
+{{- if not (kindIs "invalid" .) }}{{ $sizes = append $sizes (int .) | uniq }}{{ end }}
+{{- end }}
+{{- if gt (len $sizes) 1 }}
+{{- fail (printf "replicas is %d, but its alias replicaCount is %d: remove one of them, such as with --set replicaCount=null" (first $sizes) (last $sizes)) }}
+{{- end }}
+{{- append $sizes 3 | first }}
+{{- end }}
+
+{{/* Takes a list: the name and value of a switch that is on by default, and those of its alias. Empty if off. */}}
+{{- define "zabra.isOn" -}}
+{{- $value := toString (index . 1) }}
+{{- $alias := toString (index . 3) }}
+{{- if and (eq $value "false") (eq $alias "true") }}
+{{- fail (printf "%s is false, but its alias %s is true: remove one of them" (index . 0) (index . 2)) }}
+{{- end }}
+{{- if not (has "false" (list $value $alias)) }}true{{ end }}
+{{- end }}
+
+{{- define "zabra.hasToken" -}}
+{{- $account := .Values.serviceAccount | default dict }}
+{{- include "zabra.isOn" (list "serviceAccount.automount" $account.automount "serviceAccount.automountServiceAccountToken" $account.automountServiceAccountToken) }}
+{{- end }}
+
+{{- define "zabra.hasBudget" -}}
+{{- include "zabra.isOn" (list "disruptionBudget.enabled" .Values.disruptionBudget.enabled "podDisruptionBudget.enabled" (.Values.podDisruptionBudget).enabled) }}
+{{- end }}
+
 {{- define "zabra.serviceAccount" -}}
 {{- $isCreated := ne (toString (.Values.serviceAccount).create) "false" }}
 {{- (.Values.serviceAccount).name | default ($isCreated | ternary (include "zabra.name" .) "default") }}
@@ -68,7 +99,7 @@ annotations: {{- toYaml . | nindent 2 }}
 {{/* The Service with the standard ports and the AdminServer. A customized client Service needs a second one. */}}
 {{- define "zabra.internalService" -}}
 {{- $isClusterIp := eq ((.Values.service).type | default "ClusterIP") "ClusterIP" }}
-{{- $isStandardPort := eq ((.Values.service).port | default 2181 | int) 2181 }}
+{{- $isStandardPort := or (not (include "zabra.isPlain" .)) (eq ((.Values.service).port | default 2181 | int) 2181) }}
 {{- include "zabra.name" . }}{{ if not (and $isClusterIp $isStandardPort) }}-internal{{ end }}
 {{- end }}
 
@@ -117,7 +148,7 @@ imagePullSecrets: {{- uniq . | toYaml | nindent 2 }}
 {{- end }}
 {{- with $registry }}{{ trimSuffix "/" . }}/{{ end }}
 {{- $image.repository }}
-{{- with $image.digest }}@{{ . }}{{ else }}:{{ $image.tag | default .Chart.AppVersion | default "latest" }}{{ end }}
+{{- with $image.digest }}{{ with $image.tag }}:{{ . }}{{ end }}@{{ . }}{{ else }}:{{ $image.tag | default .Chart.AppVersion | default "latest" }}{{ end }}
 {{- end }}
 
 {{- define "zabra.container" -}}
@@ -150,8 +181,8 @@ securityContext: {{- toYaml $context | nindent 2 }}
 
 {{/* Empty if the ensemble tolerates a failure, or is stopped. */}}
 {{- define "zabra.sizeWarning" -}}
-{{- if has (int .Values.replicas) (list 1 2) -}}
-WARNING: with replicas={{ .Values.replicas }}, the ensemble tolerates no failure: every restart or upgrade is an outage
-{{- if .Values.disruptionBudget.enabled }}, and the disruption budget blocks node drains{{ end }}. Use replicas=3.
+{{- if has (include "zabra.replicas" . | int) (list 1 2) -}}
+WARNING: with replicas={{ include "zabra.replicas" . }}, the ensemble tolerates no failure: every restart or upgrade is an outage
+{{- if include "zabra.hasBudget" . }}, and the disruption budget blocks node drains{{ end }}. Use replicas=3.
 {{- end }}
 {{- end }}

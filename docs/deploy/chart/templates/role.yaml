@@ -6,9 +6,12 @@ kind: ServiceAccount
 metadata:
   name: {{ include "zabra.serviceAccount" . | quote }}
   {{- include "zabra.metadata" (list . $account) | nindent 2 }}
-automountServiceAccountToken: {{ dig "automount" true $account }}
+automountServiceAccountToken: {{ include "zabra.hasToken" . | default false }}
 {{- end }}
 {{- if dig "create" true (.Values.rbac | default dict) }}
+{{- if not (or (dig "create" true $account) $account.name) }}
+{{- fail "serviceAccount.create is false and serviceAccount.name is empty, so every pod that uses the default account would get the Role: set serviceAccount.name, or rbac.create=false" }}
+{{- end }}
 ---
 # Servers read the replica count, their peers' pods, and the list of volume claims. They change nothing.
 apiVersion: rbac.authorization.k8s.io/v1

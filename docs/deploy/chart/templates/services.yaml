@@ -2,9 +2,13 @@
 {{- $internal := include "zabra.internalService" . }}
 {{- $service := .Values.service | default dict }}
 {{- $type := $service.type | default "ClusterIP" }}
+{{- if and $service.nodePort (eq $type "ClusterIP") }}
+{{- fail "service.nodePort needs service.type NodePort or LoadBalancer" }}
+{{- end }}
 {{- range $current := list $name $internal | uniq }}
 {{- with $ }}
 {{- $isForClients := eq $current $name }}
+{{- $nodePort := and $isForClients $service.nodePort }}
 ---
 apiVersion: v1
 kind: Service
@@ -25,10 +29,11 @@ spec:
   selector: {{- include "zabra.servers" . | nindent 4 }}
   ports:
     {{- if include "zabra.isPlain" . }}
-    - { name: client, port: {{ and $isForClients $service.port | default 2181 }}, targetPort: 2181 }
+    - { name: client, port: {{ and $isForClients $service.port | default 2181 }}, targetPort: 2181{{ with $nodePort }}, nodePort: {{ . }}{{ end }} }
+    {{- $nodePort = false }}
     {{- end }}
     {{- if include "zabra.tlsSecret" . }}
-    - { name: tls, port: 2281 }
+    - { name: tls, port: 2281{{ with $nodePort }}, nodePort: {{ . }}{{ end }} }
     {{- end }}
     {{- if eq $current $internal }}
     - { name: admin, port: 8080 }

@@ -3,6 +3,17 @@
 {{- $isTls := include "zabra.tlsSecret" . }}
 {{- $scheme := empty $isTls | ternary "HTTP" "HTTPS" }}
 {{- $selector := dict "matchLabels" (include "zabra.servers" . | fromYaml) }}
+{{- $prefix := .Chart.IsRoot | ternary "" (printf "%s." .Chart.Name) }}
+{{- if and .Values.image.digest .Values.image.tag }}
+{{- with lookup "apps/v1" "StatefulSet" .Release.Namespace $name }}
+{{- $image := $.Values.image }}
+{{- range .spec.template.spec.containers }}
+{{- if and (eq .name "zookeeper") (hasSuffix $image.digest .image) (not (contains (printf ":%s@" $image.tag) .image)) }}
+{{- fail "image.tag has changed, but image.digest still pins the running image: set the new digest, or clear it with --set image.digest=" }}
+{{- end }}
+{{- end }}
+{{- end }}
+{{- end }}
 {{- range .Values.extraVolumes }}
 {{- if has .name (list "data" "datalog" "conf" "logs" "super" "tls" "logins" "size") }}
 {{- fail (printf "extraVolumes has a volume named %s, which the chart reserves: rename it" .name) }}
@@ -21,7 +32,7 @@ metadata:
 spec:
   serviceName: {{ $name }}-members
   # Nothing in the template depends on it, so that a new number restarts no server.
-  replicas: {{ .Values.replicas }}
+  replicas: {{ include "zabra.replicas" . }}
   {{- with include "zabra.sizeWarning" . }}
   # {{ . }}
   {{- end }}
@@ -41,9 +52,9 @@ spec:
     metadata:
       {{- include "zabra.podMetadata" (list . "server") | nindent 6 }}
     spec:
-      automountServiceAccountToken: {{ dig "automount" true (.Values.serviceAccount | default dict) }}
+      automountServiceAccountToken: {{ include "zabra.hasToken" . | default false }}
       # A server that is scaled away waits until it is no member.
-      terminationGracePeriodSeconds: 60
+      terminationGracePeriodSeconds: {{ .Values.terminationGracePeriodSeconds | default 60 }}
       {{- include "zabra.pod" . | nindent 6 }}
       {{- $affinity := .Values.affinity | default dict | deepCopy }}
       {{- if not (or $affinity.podAntiAffinity (eq .Values.spread.nodes "none")) }}
@@ -85,7 +96,7 @@ spec:
             - name: ZABRA_SCALE_COMMAND
               value: >-
                 helm upgrade {{ .Release.Name }} {{ .Chart.IsRoot | ternary "docs/deploy/chart" "." }} -n {{ .Release.Namespace }}
-                --reuse-values --set {{ if not .Chart.IsRoot }}{{ .Chart.Name }}.{{ end }}replicas={replicas}
+                --reuse-values --set {{ $prefix }}replicaCount=null --set {{ $prefix }}replicas={replicas}
             - { name: ZABRA_MEMBER_ADDRESS, value: "{{ $name }}-{ordinal}.{{ $domain }}:2888:3888" }
             # The servers that a pod without data contacts. The list is the same for any number of replicas.
             - name: ZOO_SERVERS
