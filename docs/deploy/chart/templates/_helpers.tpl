@@ -60,14 +60,17 @@ annotations: {{- toYaml . | nindent 2 }}
 {{ .Values.logins.superSecret | default (printf "%s-super" (include "zabra.name" .)) }}
 {{- end }}
 
-{{/* Neither name has a default in values.yaml, because a default could not be told from a conflicting value. */}}
+{{/*
+Neither name has a default in values.yaml, because a default could not be told from a conflicting value. An empty
+string clears a name: unlike null, it also overrides a value that --reuse-values carries over.
+*/}}
 {{- define "zabra.replicas" -}}
 {{- $sizes := list }}
 {{- range list .Values.replicas .Values.replicaCount }}
-{{- if not (kindIs "invalid" .) }}{{ $sizes = append $sizes (int .) | uniq }}{{ end }}
+{{- if not (or (kindIs "invalid" .) (kindIs "string" .)) }}{{ $sizes = append $sizes (int .) | uniq }}{{ end }}
 {{- end }}
 {{- if gt (len $sizes) 1 }}
-{{- fail (printf "replicas is %d, but its alias replicaCount is %d: remove one of them, such as with --set replicaCount=null" (first $sizes) (last $sizes)) }}
+{{- fail (printf "replicas is %d, but its alias replicaCount is %d: clear one of them with --set replicas= or --set replicaCount=" (first $sizes) (last $sizes)) }}
 {{- end }}
 {{- append $sizes 3 | first }}
 {{- end }}

@@ -96,7 +96,7 @@ spec:
             - name: ZABRA_SCALE_COMMAND
               value: >-
                 helm upgrade {{ .Release.Name }} {{ .Chart.IsRoot | ternary "docs/deploy/chart" "." }} -n {{ .Release.Namespace }}
-                --reuse-values --set {{ $prefix }}replicaCount=null --set {{ $prefix }}replicas={replicas}
+                --reuse-values --set {{ $prefix }}replicaCount= --set {{ $prefix }}replicas={replicas}
             - { name: ZABRA_MEMBER_ADDRESS, value: "{{ $name }}-{ordinal}.{{ $domain }}:2888:3888" }
             # The servers that a pod without data contacts. The list is the same for any number of replicas.
             - name: ZOO_SERVERS
