@@ -1,14 +1,16 @@
 import { basename, dirname, resolve } from "node:path";
+import { errorText } from "../../core/thrown.ts";
 import { ZabraError } from "../../core/zabraError.ts";
 import { shellWord } from "../../shell/shellWord.ts";
 import { fileError } from "../../shell/textFile.ts";
 import {
   describeBackup,
   groupHistories,
-  hasData,
   readCatalog,
   type Catalog,
+  type RecordedBackup,
 } from "../transfer/backupHistories.ts";
+import { hasLostFiles, loadBackup } from "../transfer/backupIntegrity.ts";
 import { listBackups } from "../transfer/backupNames.ts";
 import { withProgress } from "../transfer/progressLine.ts";
 import { removeBackup } from "./removeOld.ts";
@@ -25,10 +27,11 @@ async function loadCatalog(parent: string): Promise<Catalog> {
 export async function printBackups(parent: string): Promise<void> {
   const { backups, unreadable } = await loadCatalog(parent);
   const histories = groupHistories(backups, "certain");
-  const lines = histories.flatMap((history, index) => [
-    `History ${index + 1} of ${histories.length}, newest backup first:`,
-    ...history.map((backup) => `  ${describeBackup(backup)}`),
-  ]);
+  const lines: string[] = [];
+  for (const [index, history] of histories.entries()) {
+    lines.push(`History ${index + 1} of ${histories.length}, newest backup first:`);
+    for (const backup of history) lines.push(`  ${await describeBackup(backup)}`);
+  }
   for (const { folder, reason } of unreadable) lines.push(`Unreadable: ${shellWord(folder)}: ${reason}`);
   process.stdout.write(`${lines.join("\n")}\n`);
 }
@@ -36,21 +39,31 @@ export async function printBackups(parent: string): Promise<void> {
 /**
  * `zabra backup --delete-history`.
  *
- * @param backup The name or path of any backup of the history.
+ * @param backup The name or path of any backup of the history. An unreadable backup is deleted alone.
  */
 export async function deleteHistory(parent: string, backup: string): Promise<void> {
-  const histories = groupHistories((await loadCatalog(parent)).backups, "certain");
+  const { backups, unreadable } = await loadCatalog(parent);
+  const histories = [...groupHistories(backups, "certain"), ...unreadable.map((each) => [each])];
   const isInParent = backup === basename(backup) || dirname(resolve(backup)) === resolve(parent);
   const history = histories.find((each) => each.some(({ folder }) => basename(folder) === basename(backup)));
   if (!isInParent || history === undefined)
     throw new ZabraError(
-      `--delete-history ${backup} is not a readable backup in ${parent}`,
+      `--delete-history ${backup} is not a backup in ${parent}`,
       `zabra backup ${shellWord(parent)} --list shows the backups`,
     );
-  if (!histories.some((other) => other !== history && hasData(other)))
+  const newest = backups.at(0);
+  if (history.some((each) => each === newest))
     throw new ZabraError(
-      `no other history in ${parent} has data, so nothing was deleted`,
-      "restore the data and take a new backup first",
+      `${backup} belongs to the same history as the newest backup, so nothing was deleted`,
+      "after a restore from files, this history continues, and retention deletes its old backups. " +
+        "Otherwise restore the data and take a new backup first",
+      { code: "FAILED" },
+    );
+  const problem = await withProgress("verifying the newest backup", () => findProblem(newest));
+  if (problem !== null)
+    throw new ZabraError(
+      `the newest backup is unusable, so nothing was deleted: ${problem}`,
+      "restore the data if necessary, and take a new backup first",
       { code: "FAILED" },
     );
   // The newest backup links the others, so it goes last.
@@ -58,4 +71,13 @@ export async function deleteHistory(parent: string, backup: string): Promise<voi
     await removeBackup(folder);
     process.stderr.write(`removed ${folder}\n`);
   }
+}
+
+/** Returns the reason why a backup could not restore any data, or null. */
+async function findProblem(backup: RecordedBackup | undefined): Promise<string | null> {
+  if (backup === undefined) return "no backup is readable";
+  const { folder, record } = backup;
+  if (record.isEmpty) return `${folder} is empty`;
+  if (await hasLostFiles(folder, record)) return `${folder} is incomplete`;
+  return loadBackup(folder).then(() => null, errorText);
 }

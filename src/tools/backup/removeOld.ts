@@ -4,9 +4,8 @@ import { dirname, join } from "node:path";
 import { hasCode } from "../../core/storage/fileSystem.ts";
 import { errorText } from "../../core/thrown.ts";
 import { groupHistories, type History, type RecordedBackup } from "../transfer/backupHistories.ts";
+import { matchesChecksum } from "../transfer/backupIntegrity.ts";
 import { isToCome, type NamedBackup } from "../transfer/backupNames.ts";
-import { measureFiles } from "../transfer/backupRecord.ts";
-import { dataFolderIn } from "../transfer/loadFolder.ts";
 
 /** Which backups stay. Each of the two rules keeps what it names; without any, all of them stay. */
 export interface Retention {
@@ -77,8 +76,7 @@ export async function removeOld(
   for (const name of await readdir(parent))
     if (name.startsWith(leavingPrefix))
       await rm(join(parent, name), { recursive: true, force: true }).catch(() => undefined);
-  const good = new Set<RecordedBackup>();
-  for (const backup of history) if (await isIntact(backup).catch(() => false)) good.add(backup);
+  const good = await findGoodBackups(history, retention.count ?? 1);
   const removed: string[] = [];
   const failed: string[] = [];
   for (const { folder } of oldBackups(history, retention, nowMs, (backup) => good.has(backup)))
@@ -92,9 +90,14 @@ export async function removeOld(
   return { removed, failed };
 }
 
-/** Whether a backup matched its digest, and its files have not shrunk since. */
-async function isIntact({ folder, record }: RecordedBackup): Promise<boolean> {
-  return record.isExact && (await measureFiles((await dataFolderIn(folder)) ?? folder)) >= record.bytes;
+/** Returns the newest `count` backups that matched their digest and are unchanged. */
+async function findGoodBackups(history: History, count: number): Promise<Set<RecordedBackup>> {
+  const good = new Set<RecordedBackup>();
+  for (const backup of history) {
+    if (good.size === count) break;
+    if (backup.record.isExact && (await matchesChecksum(backup.folder, backup.record))) good.add(backup);
+  }
+  return good;
 }
 
 export async function removeBackup(folder: string): Promise<void> {

@@ -34,8 +34,9 @@ path. Nothing is left of a backup that fails.
   --delete-history <backup>
                           take no backup; delete all backups of the history that <backup> belongs to
 
-A new history begins when an ensemble loses its data or is rolled back. --keep and --keep-days never delete
-the backups of another history.
+A new history begins when an ensemble loses its data or is rolled back, or when clients delete every persistent
+znode. --keep and --keep-days never delete the backups of another history, and --delete-history never deletes
+the history of the newest backup.
 
 A backup contains every znode. To share it with a group, run chmod 750 <folder>. A <folder> that is new or open
 to all users gets backups that other users cannot read.
@@ -160,16 +161,19 @@ async function cleanUp(taken: Backup, { backup, retention, isQuiet }: Task, note
   const [current, ...others] = groupHistories(all, "certain");
   // The first backup after a data loss needs attention, even with --quiet.
   const report = current.length === 1 ? say : note;
-  for (const [newest, ...rest] of others)
+  if (others.length > 0) {
+    const [[newest, ...rest], ...earlier] = others;
+    const more = earlier.length === 0 ? "" : ` Older histories that are also kept: ${earlier.length}.`;
     report(
       `kept ${newest.folder}${rest.length === 0 ? "" : ` and ${rest.length} more`}: of another ensemble, or from before ` +
-        `a data loss or a rollback. When you no longer need that history, run: zabra backup ${shellWord(parent)} ` +
-        `--delete-history ${shellWord(newest.folder)}`,
+        `a data loss, a rollback or the deletion of all znodes.${more} When you no longer need that history, ` +
+        `run: ${formatDeleteCommand(parent, newest.folder)}`,
     );
+  }
   if (retention.count === undefined && retention.days === undefined) return;
   for (const old of older.unreadable)
     say(
-      `kept ${old.folder}, which is unreadable: ${old.reason}. To delete it, run: rm -r ${shellWord(old.folder)}`,
+      `kept ${old.folder}, which is unreadable: ${old.reason}. To delete it, run: ${formatDeleteCommand(parent, old.folder)}`,
     );
   const { removed, failed } = await withProgress(
     "removing old backups",
@@ -181,6 +185,13 @@ async function cleanUp(taken: Backup, { backup, retention, isQuiet }: Task, note
     throw new ZabraError(`the backup is taken, and old ones cannot be removed: ${failed.join("; ")}`, "", {
       code: "FAILED",
     });
+}
+
+/** The chart's backup job sets the variable to a `kubectl` command, in which `{}` stands for the backup. */
+function formatDeleteCommand(parent: string, folder: string): string {
+  const template = process.env["ZABRA_DELETE_HISTORY_COMMAND"];
+  if (template !== undefined) return template.split("{}").join(shellWord(folder));
+  return `zabra backup ${shellWord(parent)} --delete-history ${shellWord(folder)}`;
 }
 
 function countOf(option: string, text: string | undefined): number | undefined {

@@ -3,10 +3,10 @@ import { basename } from "node:path";
 import { formatHex } from "../../../protocol/longs.ts";
 import { errorText } from "../../core/thrown.ts";
 import { shellWord } from "../../shell/shellWord.ts";
+import { hasLostFiles, loadBackup } from "./backupIntegrity.ts";
 import type { NamedBackup } from "./backupNames.ts";
-import { measureFiles, type BackupRecord } from "./backupRecord.ts";
+import { hashFiles, measureFiles, type BackupRecord } from "./backupRecord.ts";
 import { findEvidence, isEmptyTree, takeFingerprint } from "./fingerprint.ts";
-import { dataFolderIn, loadFolder } from "./loadFolder.ts";
 import { countText, sayProgress } from "./progressLine.ts";
 import type { StoredState } from "./storedState.ts";
 
@@ -26,7 +26,8 @@ export interface Catalog {
 /**
  * Groups backups into histories. The history of the newest backup comes first.
  *
- * @param certainty `probable` also trusts the root's counters. That is not enough to delete a backup.
+ * @param certainty `probable` also links backups without a persistent znode in common. That is not enough to
+ *   delete a backup.
  */
 export function groupHistories(
   lastFirst: readonly RecordedBackup[],
@@ -50,7 +51,7 @@ export function groupHistories(
   return groups.map(({ backups }) => backups);
 }
 
-export function hasData(history: History): boolean {
+function hasData(history: History): boolean {
   return history.some(({ record }) => !record.isEmpty);
 }
 
@@ -73,20 +74,22 @@ export async function createRecord(
 ): Promise<BackupRecord> {
   const fingerprint = takeFingerprint(state, sureZxid);
   const isEmpty = isEmptyTree(state.tree);
+  // A snapshot without a digest only knows the zxid of its newest znode.
+  const current = { ...state, zxid: sureZxid > state.zxid ? sureZxid : state.zxid };
   let history: string | undefined;
   const continues: string[] = [];
   const probable: string[] = [];
   for (const group of groupHistories(older, "certain")) {
     const [newest] = group;
     const ids = group.map(({ record }) => record.history);
-    const evidence = await findEvidence(newest.record, state, data);
+    const evidence = await findEvidence(newest.record, current, data);
     // After a rollback, both branches share old znodes, and new writes erase the contradictions over time.
     // So only the most recent history that matches is accepted on shared znodes alone.
     if (evidence === "lastWrite" || (evidence === "shared" && history === undefined)) {
       if (hasData(group)) history ??= newest.record.history;
       continues.push(...ids);
       probable.push(...newest.record.probablyContinues);
-    } else if (evidence === "counters" && newest === older[0])
+    } else if (evidence === "replaced" && newest === older[0])
       probable.push(...ids, ...newest.record.probablyContinues);
     // A history without data has nothing to lose. Usually it is the beginning of this one.
     if (!hasData(group)) continues.push(...ids);
@@ -108,6 +111,7 @@ export async function createRecord(
     isEmpty,
     isExact: state.isExact,
     bytes: await measureFiles(data),
+    checksum: await hashFiles(data),
     ...fingerprint,
   };
 }
@@ -129,8 +133,7 @@ export async function readCatalog(
     if (record === null) {
       sayProgress(`reading ${folder}`);
       try {
-        const data = (await dataFolderIn(folder)) ?? folder;
-        const state = await loadFolder({ snapshots: data, logs: data }, undefined);
+        const { state, data } = await loadBackup(folder);
         record = await createRecord(
           { state, sureZxid: state.zxid, data, number, name: basename(folder) },
           backups,
@@ -147,9 +150,13 @@ export async function readCatalog(
 }
 
 /** Returns one line about a backup. It begins with the argument that selects the backup. */
-export function describeBackup({ folder, timeMs, record }: RecordedBackup, options = ""): string {
+export async function describeBackup(
+  { folder, timeMs, record }: RecordedBackup,
+  options = "",
+): Promise<string> {
   const { zxid, nodeCount, isEmpty, isExact } = record;
   const time = new Date(timeMs).toISOString().replace(".000", "");
-  const notes = `${isEmpty ? ", EMPTY" : ""}${isExact ? "" : ", digest mismatch"}`;
+  const lost = (await hasLostFiles(folder, record)) ? ", INCOMPLETE" : "";
+  const notes = `${lost}${isEmpty ? ", EMPTY" : ""}${isExact ? "" : ", digest mismatch"}`;
   return `${shellWord(folder)}${options}  taken ${time}, zxid ${formatHex(zxid)}, ${countText(nodeCount)} znodes${notes}`;
 }

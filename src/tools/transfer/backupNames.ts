@@ -28,17 +28,26 @@ export function backupTime(name: string): number | null {
 
 /**
  * Lists the complete backups in a folder. The one that was made last comes first, whatever the clocks were.
- * Those without a record are older than the others, and only their names tell their order.
+ * Backups of releases that wrote no record are older than the others, and only their names tell their order.
  */
 export async function listBackups(parent: string): Promise<NamedBackup[]> {
   const entries = await readdir(parent, { withFileTypes: true });
-  return entries
-    .flatMap((entry) => {
-      const timeMs = entry.isDirectory() ? backupTime(entry.name) : null;
-      const folder = join(parent, entry.name);
-      return timeMs === null ? [] : [{ folder, timeMs, ...readRecord(folder) }];
-    })
+  const backups = entries.flatMap((entry): NamedBackup[] => {
+    const timeMs = entry.isDirectory() ? backupTime(entry.name) : null;
+    if (timeMs === null) return [];
+    const folder = join(parent, entry.name);
+    const { number, record } = readRecord(folder);
+    return [{ folder, timeMs, number, record }];
+  });
+  return backups
+    .map((backup) => (backup.number === 0 && backup.record === null ? inferNumber(backup, backups) : backup))
     .toSorted((one, other) => other.number - one.number || other.timeMs - one.timeMs);
+}
+
+/** Each backup completes the records of older ones, so a later backup without a record has lost it. */
+function inferNumber(backup: NamedBackup, all: readonly NamedBackup[]): NamedBackup {
+  const earlier = all.filter(({ record, timeMs }) => record !== null && timeMs < backup.timeMs);
+  return { ...backup, number: earlier.reduce((highest, { number }) => Math.max(highest, number), 0) };
 }
 
 /** Backups of one second get the names of the next ones. */

@@ -1,8 +1,9 @@
-import { randomUUID } from "node:crypto";
-import { readFileSync } from "node:fs";
+import { createHash, randomUUID } from "node:crypto";
+import { createReadStream, readFileSync } from "node:fs";
 import { readdir, rename, rm, stat, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { formatHex, parseHex } from "../../../protocol/longs.ts";
+import { logZxid, snapshotZxid } from "../../core/storage/fileNames.ts";
 import { isError } from "../../core/thrown.ts";
 import type { Fingerprint, Mark } from "./fingerprint.ts";
 import { syncFile } from "./syncFile.ts";
@@ -15,7 +16,7 @@ export interface BackupRecord extends Fingerprint {
   readonly history: string;
   /** The IDs of other histories that the backup continues. */
   readonly continues: readonly string[];
-  /** The IDs of histories that it continues according to counters alone. Retention ignores these. */
+  /** The IDs of histories that it follows without a persistent znode in common. Retention ignores these. */
   readonly probablyContinues: readonly string[];
   readonly nodeCount: number;
   /** Whether it has no persistent znode that a client created. */
@@ -24,16 +25,31 @@ export interface BackupRecord extends Fingerprint {
   readonly isExact: boolean;
   /** The size of its snapshots and logs. */
   readonly bytes: number;
+  /** The SHA-256 hash of its snapshots and logs. */
+  readonly checksum: string;
 }
 
 export function recordPath(folder: string): string {
   return join(folder, "backup.json");
 }
 
-/** Returns the total size of the files in a directory. */
+async function listDataFiles(directory: string): Promise<string[]> {
+  const names = (await readdir(directory)).filter((name) => (snapshotZxid(name) ?? logZxid(name)) !== null);
+  return names.toSorted().map((name) => join(directory, name));
+}
+
+/** Returns the total size of the snapshots and logs in a directory. */
 export async function measureFiles(directory: string): Promise<number> {
-  const sizes = (await readdir(directory)).map(async (name) => (await stat(join(directory, name))).size);
+  const sizes = (await listDataFiles(directory)).map(async (path) => (await stat(path)).size);
   return (await Promise.all(sizes)).reduce((sum, size) => sum + size, 0);
+}
+
+/** Returns the checksum of the snapshots and logs in a directory. */
+export async function hashFiles(directory: string): Promise<string> {
+  const hash = createHash("sha256");
+  for (const path of await listDataFiles(directory))
+    for await (const chunk of createReadStream(path)) hash.update(chunk);
+  return hash.digest("hex");
 }
 
 /** Writes a record atomically. Earlier releases can read its number, its zxid and its marks. */
@@ -58,23 +74,25 @@ function formatMark({ path, ctimeMs, czxid, mzxid, pzxid, mtimeMs, version, crea
 
 /**
  * Reads `backup.json`. Earlier releases wrote only a part of the record, or no file: `record` is then null,
- * and `number` is 0 if it is unknown.
+ * and `number` and `zxid` are 0 if they are unknown.
  */
-export function readRecord(folder: string): { number: number; record: BackupRecord | null } {
+export function readRecord(folder: string): { number: number; zxid: bigint; record: BackupRecord | null } {
   let number = 0;
+  let zxid = 0n;
   try {
     const fields: Record<string, unknown> = JSON.parse(readFileSync(recordPath(folder), "utf8"));
     number = parseInteger(fields["number"]);
-    return { number, record: parseRecord(fields, number) };
+    zxid = parseLong(fields["zxid"]);
+    return { number, zxid, record: parseRecord(fields, number) };
   } catch (error) {
     if (!isError(error)) throw error;
-    return { number, record: null };
+    return { number, zxid, record: null };
   }
 }
 
 function parseRecord(fields: Record<string, unknown>, number: number): BackupRecord | null {
-  const { history } = fields;
-  if (typeof history !== "string") return null;
+  const { history, checksum } = fields;
+  if (typeof history !== "string" || typeof checksum !== "string") return null;
   return {
     number,
     history,
@@ -84,6 +102,7 @@ function parseRecord(fields: Record<string, unknown>, number: number): BackupRec
     isEmpty: fields["isEmpty"] === true,
     isExact: fields["isExact"] === true,
     bytes: parseInteger(fields["bytes"]),
+    checksum,
     zxid: parseLong(fields["zxid"]),
     root: parseMark(fields["root"]),
     marks: parseList(fields["marks"]).map(parseMark),

@@ -52,24 +52,30 @@ async function rejectAmbiguity(
   events: LoadEvents,
 ): Promise<void> {
   const { backups, unreadable } = await readCatalog(all);
-  for (const { folder, reason } of unreadable) events.warn(`${folder} is unreadable: ${reason}`);
   const histories = groupHistories(backups, "probable");
-  if (histories.length <= 1) return;
+  if (histories.length <= 1 && unreadable.length === 0) return;
+  for (const { folder, reason } of unreadable) events.warn(`${folder} is unreadable: ${reason}`);
+  if (histories.length === 0) return;
   const lines = await Promise.all(histories.map((history) => describeCandidate(history, until)));
   // Error messages are printed on one line.
   events.warn(["The candidates, one for each history, newest first:", ...lines].join("\n"));
-  throw failure(
-    `${parent} has backups of ${histories.length} histories, as after a data loss or a rollback, so the newest backup may be the wrong one`,
-    `pass one of the candidates above instead of ${shellWord(parent)}; zabra backup ${shellWord(parent)} --list shows all backups`,
+  const advice = `pass one of the candidates above instead of ${shellWord(parent)}`;
+  if (histories.length > 1)
+    throw failure(
+      `${parent} has backups of ${histories.length} histories, as after a data loss or a rollback, so the newest backup may be the wrong one`,
+      `${advice}; zabra backup ${shellWord(parent)} --list shows all backups`,
+    );
+  events.doubt(
+    `an unreadable backup may belong to a lost history, so the newest backup may be the wrong one; ${advice}`,
   );
 }
 
 async function describeCandidate(history: History, until: Moment | undefined): Promise<string> {
   const choice = await chooseInHistory(history, until);
-  if (choice === null) return `  ${describeBackup(history[0])} (this history begins after that time)`;
+  if (choice === null) return `  ${await describeBackup(history[0])} (this history begins after that time)`;
   const moment = choice.until;
   const option = moment === undefined ? "" : ` --${"zxid" in moment ? "zxid" : "time"} ${momentText(moment)}`;
-  return `  ${describeBackup(choice.backup, option)}`;
+  return `  ${await describeBackup(choice.backup, option)}`;
 }
 
 /**

@@ -1,8 +1,8 @@
 import { charsetHint } from "../../core/java/jvmCharset.ts";
 import { stat } from "node:fs/promises";
 import { basename, dirname, resolve } from "node:path";
-import { formatHex } from "../../../protocol/longs.ts";
 import { logZxid } from "../../core/storage/fileNames.ts";
+import type { StorageFolders } from "../../core/storage/findFiles.ts";
 import { ReadAhead } from "../../core/storage/readAhead.ts";
 import { nodeFileSystem } from "../../shell/disk/nodeFileSystem.ts";
 import { hasCode } from "../../core/storage/fileSystem.ts";
@@ -12,6 +12,7 @@ import { shellWord } from "../../shell/shellWord.ts";
 import { fileError } from "../../shell/textFile.ts";
 import type { ConnectionForm } from "../connection/connectionForm.ts";
 import { askForSnapshot, isAdminAddress } from "./adminSnapshot.ts";
+import { findShortfall, hasLostFiles } from "./backupIntegrity.ts";
 import { backupTime } from "./backupNames.ts";
 import { readRecord } from "./backupRecord.ts";
 import { chooseBackup, findBackupFolders } from "./chooseBackup.ts";
@@ -76,9 +77,7 @@ async function load(source: StateSource, events: LoadEvents): Promise<StoredStat
   const choice = await chooseBackup(place, until, events);
   const { folder } = choice.backup;
   try {
-    const state = await loadFolder(await findBackupFolders(folder), choice.until, events);
-    if (choice.until === undefined) checkComplete(folder, state, events);
-    return state;
+    return await loadComplete(folder, await findBackupFolders(folder), choice.until, events);
   } catch (error) {
     if (!(error instanceof ZabraError)) throw error;
     const advice = `To use another backup, pass its path: zabra backup ${shellWord(place)} --list shows them`;
@@ -143,8 +142,7 @@ async function loadDirectory(
       `${logs ?? place} has no transaction logs, so the last writes may be missing. If the server has a dataLogDir, ` +
         `name that with --logs; otherwise pass --logs ${shellWord(place)}`,
     );
-  const state = await loadFolder(folders, until, events);
-  if (until === undefined) checkComplete(directory, state, events);
+  const state = await loadComplete(directory, folders, until, events);
   // The name of a backup leaves out the milliseconds.
   const endMs = takenMs === null ? wallMs() : takenMs + 1000;
   if (until !== undefined && "timeMs" in until && until.timeMs > endMs)
@@ -153,11 +151,25 @@ async function loadDirectory(
   return state;
 }
 
-/** Detects a backup that has lost a file, or the end of a log, since it was taken. */
-function checkComplete(folder: string, { zxid }: StoredState, events: LoadEvents): void {
-  const { record } = readRecord(folder);
-  if (record !== null && zxid < record.zxid)
-    events.doubt(
-      `${folder} is incomplete: it was taken at ${formatHex(record.zxid)}, but its files only reach ${formatHex(zxid)}`,
-    );
+/** Loads a directory, and reports a backup that has lost a file, or the end of one, since it was taken. */
+async function loadComplete(
+  directory: string,
+  folders: StorageFolders,
+  until: Moment | undefined,
+  events: LoadEvents,
+): Promise<StoredState> {
+  const { record, zxid } = readRecord(directory);
+  // A dataDir that began as a copy of a backup still has the record, but may have purged files since.
+  const isBackup = backupTime(basename(resolve(directory))) !== null;
+  let problem: string | null = null;
+  if (isBackup && record !== null && (await hasLostFiles(directory, record)))
+    problem = `${directory} is incomplete: it has lost a file, or the end of one, since it was taken`;
+  // If no logged transaction is later than the time, the transactions before it may be in a lost log.
+  else if (zxid > 0n && until !== undefined && "timeMs" in until)
+    if (!(await findTime(folders, until.timeMs)).isPassed)
+      problem = findShortfall(directory, await loadFolder(folders, undefined, events));
+  const state = await loadFolder(folders, until, events);
+  if (until === undefined) problem = findShortfall(directory, state) ?? problem;
+  if (problem !== null) events.doubt(problem);
+  return state;
 }

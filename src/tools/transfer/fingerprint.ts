@@ -26,7 +26,7 @@ export interface Fingerprint {
   /** The state has every transaction up to this one. A fuzzy snapshot also has some later ones. */
   readonly zxid: bigint;
   readonly root: Mark;
-  /** The top-level znodes, one of which survives if any znode does, and the most recently changed znodes. */
+  /** Persistent top-level znodes, which are the likeliest to survive, and the most recently changed znodes. */
   readonly marks: readonly Mark[];
   /** Every znode that changed after this zxid is in `marks`. */
   readonly completeAfter: bigint;
@@ -37,13 +37,15 @@ export interface Fingerprint {
  * The evidence that a state continues an earlier one, strongest first. Every level but `none` also requires
  * that nothing contradicts it.
  *
- * - `lastWrite`: the state or its log contains the last write of the earlier state.
- * - `shared`: both have a znode with the same czxid and ctime, or the same session.
- * - `counters`: they share nothing, but the root's child counter shows that users deleted all earlier znodes.
+ * - `lastWrite`: as `shared`, and the state or its log contains the last change of the earlier state.
+ * - `shared`: both have a persistent znode with the same czxid and ctime.
+ * - `replaced`: clients deleted all earlier znodes, as a common session, a logged transaction or the root's
+ *   child counter shows. The earlier backup is then the last copy of its data.
  */
-export type Evidence = "lastWrite" | "shared" | "counters" | "none";
+export type Evidence = "lastWrite" | "shared" | "replaced" | "none";
 
-const topLevelMax = 200;
+const topLevelMax = 180;
+const oldestMax = 20;
 const recentMax = 100;
 const sessionsMax = 20;
 
@@ -88,9 +90,15 @@ function lastChange({ mzxid, pzxid }: Pick<Mark, "mzxid" | "pzxid">): bigint {
 }
 
 export function takeFingerprint({ tree, sessions }: StoredState, zxid: bigint): Fingerprint {
-  const topLevel = childPaths(tree, "/").filter((path) => path !== "/zookeeper");
+  const topLevel = childPaths(tree, "/").filter(
+    (path) => path !== "/zookeeper" && tree.ownerKind(tree.find(path)) !== "normal",
+  );
   const step = Math.ceil(topLevel.length / topLevelMax);
   const paths = new Set(topLevel.toSorted().filter((_, index) => index % step === 0));
+  const byAge = topLevel
+    .map((path) => ({ path, czxid: readMark(tree, path).czxid }))
+    .toSorted((one, other) => Number(one.czxid - other.czxid));
+  for (const { path } of byAge.slice(0, oldestMax)) paths.add(path);
   const recent: { path: string; changed: bigint }[] = [];
   let completeAfter = 0n;
   const trim = (): void => {
@@ -133,14 +141,28 @@ export async function findEvidence(
     ({ path, czxid }) => tree.find(path) !== noNode && readMark(tree, path).czxid === czxid,
   );
   const lastWrite = marks.toSorted((one, other) => Number(other.mzxid - one.mzxid)).at(0);
+  let hasLastWrite = false;
   if (lastWrite !== undefined) {
-    if (survivors.some(({ path }) => tree.mzxid(tree.find(path)) === lastWrite.mzxid)) return "lastWrite";
-    const loggedMs = await findLoggedTime(logDirectory, lastWrite.mzxid);
-    if (loggedMs !== null) return loggedMs === lastWrite.mtimeMs ? "lastWrite" : "none";
+    hasLastWrite = survivors.some(({ path }) => tree.mzxid(tree.find(path)) === lastWrite.mzxid);
+    const loggedMs = hasLastWrite ? null : await findLoggedTime(logDirectory, lastWrite.mzxid);
+    if (loggedMs !== null && loggedMs !== lastWrite.mtimeMs) return "none";
+    hasLastWrite ||= loggedMs !== null;
   }
-  if (survivors.length > 0 || earlier.sessions.some((id) => state.sessions.has(id))) return "shared";
-  const isSameEpoch = epochOf(state.zxid) === epochOf(zxid);
-  return isSameEpoch && countMissingChildren(root, tree) === 0 ? "counters" : "none";
+  // A quota outlives its znodes, so it only counts if no znode is gone.
+  const isPersistent = ({ path }: Mark): boolean =>
+    tree.ownerKind(tree.find(path)) !== "normal" &&
+    (!path.startsWith(`${quotaRoot}/`) || survivors.length === marks.length);
+  if (survivors.some(isPersistent)) {
+    // A deletion leaves no timestamp, so nothing proves that the state contains it.
+    const endsWithWrite = [root, ...marks].every((mark) => lastChange(mark) <= (lastWrite?.mzxid ?? 0n));
+    return hasLastWrite && endsWithWrite ? "lastWrite" : "shared";
+  }
+  const isRelated =
+    hasLastWrite ||
+    survivors.length > 0 ||
+    earlier.sessions.some((id) => state.sessions.has(id)) ||
+    (epochOf(state.zxid) === epochOf(zxid) && countMissingChildren(root, tree) === 0);
+  return isRelated ? "replaced" : "none";
 }
 
 /** Whether transactions after `zxid` can have turned a sampled znode into what the tree has at its path. */

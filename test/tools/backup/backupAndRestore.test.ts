@@ -1,3 +1,4 @@
+import { execFile } from "node:child_process";
 import {
   chmodSync,
   mkdirSync,
@@ -14,11 +15,13 @@ import type { AddressInfo } from "node:net";
 import { once } from "node:events";
 import { tmpdir } from "node:os";
 import { basename, join } from "node:path";
+import { promisify } from "node:util";
 import { expect } from "chai";
 import { connect, type ZooKeeper } from "../../../src/client/node/nodeClient.ts";
 import { startServer, type StartedServer } from "../../../src/index.ts";
 import { goodBackups } from "../../support/badBackups.ts";
 import { goldenDiskPath } from "../../support/goldenDisk.ts";
+import { programWords } from "../../support/programWords.ts";
 import { runTool, startTool } from "../toolProgram.ts";
 
 /** SHA-1 of super:secret, as zoo.cfg has it. */
@@ -217,6 +220,18 @@ describe("zabra backup and zabra restore", function () {
     expect(deleted.stdout, deleted.stderr).to.include("History 1 of 1").and.not.include(before);
     const last = await runTool("backup", backups, "--delete-history", readdirSync(backups)[0]);
     expect([last.code, readdirSync(backups).length]).to.deep.equal([1, 1]);
+  });
+
+  it("report all other histories in one line, with the delete command of the environment", async () => {
+    const args = [...programWords, "backup", backups, "--from", join(folder, "data"), "--keep", "1", "-q"];
+    const env = { ZABRA_DELETE_HISTORY_COMMAND: "delete-job {}" };
+    let stderr = "";
+    for (const path of ["/one", "/two", "/three"]) {
+      await zk.create(path);
+      ({ stderr } = await promisify(execFile)(process.execPath, args, { env }));
+      await zk.delete(path);
+    }
+    expect(stderr).to.match(/^kept .* also kept: 1\..* run: delete-job .*Z'?\n$/);
   });
 
   it("reject an empty source unless --force is given", async () => {

@@ -1,18 +1,47 @@
-import { cpSync, existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs";
+import {
+  cpSync,
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  writeFileSync,
+} from "node:fs";
 import { tmpdir } from "node:os";
 import { basename, join } from "node:path";
 import { expect } from "chai";
 import { connect, type ZooKeeper } from "../../../src/client/node/nodeClient.ts";
 import { startServer, type StartedServer } from "../../../src/index.ts";
+import { deleteHistory } from "../../../src/tools/backup/manageBackups.ts";
 import { oldestReplaced, removeOld } from "../../../src/tools/backup/removeOld.ts";
 import { takeBackup } from "../../../src/tools/backup/takeBackup.ts";
 import { takeConnectionOptions } from "../../../src/tools/connection/connectionForm.ts";
-import { groupHistories, readCatalog } from "../../../src/tools/transfer/backupHistories.ts";
+import { describeBackup, groupHistories, readCatalog } from "../../../src/tools/transfer/backupHistories.ts";
 import { listBackups } from "../../../src/tools/transfer/backupNames.ts";
-import { recordPath } from "../../../src/tools/transfer/backupRecord.ts";
+import { readRecord, recordPath } from "../../../src/tools/transfer/backupRecord.ts";
 import { findState, type StateSource } from "../../../src/tools/transfer/findState.ts";
 
 const { form } = takeConnectionOptions(["--auth", "ip:"]);
+
+/** Reduces a record to what the previous release wrote. */
+function downgradeRecord(folder: string): void {
+  const { number, zxid } = readRecord(folder);
+  writeFileSync(recordPath(folder), JSON.stringify({ number, zxid: `0x${zxid.toString(16)}`, marks: [] }));
+}
+
+function findSnapshot(backup: string): string {
+  const data = join(backup, "version-2");
+  return join(data, readdirSync(data).find((name) => name.startsWith("snapshot.")) ?? "");
+}
+
+async function findDoubts(place: string, more: Partial<StateSource> = {}): Promise<string> {
+  const doubts: string[] = [];
+  await findState({ place, logs: undefined, until: undefined, form, ...more }, (doubt) => {
+    doubts.push(doubt);
+  });
+  return doubts.join("\n");
+}
 
 for (const source of ["AdminServer", "dataDir"])
   describe(`histories of backups from the ${source}`, function () {
@@ -38,12 +67,12 @@ for (const source of ["AdminServer", "dataDir"])
     });
 
     /** Starts a server without data, or with the data of a backup. */
-    async function replaceServer(backup?: string): Promise<void> {
+    async function replaceServer(backup?: string, settings = {}): Promise<void> {
       await server?.stop();
       dataDir = mkdtempSync(join(directory, "data-"));
       if (backup !== undefined) cpSync(backup, dataDir, { recursive: true });
       const config = { "admin.serverPort": 0, "admin.rateLimiterIntervalInMS": 0, preAllocSize: 16 };
-      server = await startServer({ dataDir, config: { ...config, forceSync: "no" } });
+      server = await startServer({ dataDir, config: { ...config, ...settings, forceSync: "no" } });
     }
 
     async function write(...steps: ((zk: ZooKeeper) => Promise<unknown>)[]): Promise<void> {
@@ -71,8 +100,7 @@ for (const source of ["AdminServer", "dataDir"])
     async function expectHistories(...expected: string[][]): Promise<void> {
       expect(await listHistories()).to.deep.equal(expected);
       const backups = await listBackups(parent);
-      for (const { folder, number } of backups)
-        writeFileSync(recordPath(folder), JSON.stringify({ number, zxid: "0x1", marks: [] }));
+      for (const { folder } of backups) downgradeRecord(folder);
       expect(await listHistories()).to.deep.equal(expected);
       for (const { folder } of backups) rmSync(recordPath(folder));
       expect(await listHistories()).to.deep.equal(expected);
@@ -180,15 +208,132 @@ for (const source of ["AdminServer", "dataDir"])
       expect(existsSync(good)).to.equal(true);
     });
 
+    it("does not count a backup with a flipped bit", async () => {
+      await write(create("/app"));
+      const [oldest, , broken] = [await backUp(), await backUp(), await backUp()];
+      const bytes = readFileSync(findSnapshot(broken));
+      bytes[bytes.length >> 1] ^= 1;
+      writeFileSync(findSnapshot(broken), bytes);
+      await backUp();
+      expect(await prune(2)).to.deep.equal([oldest]);
+    });
+
+    it("retains the last backup of deleted znodes, although a session stays open", async () => {
+      const zk = await connect(server?.connectString ?? "");
+      try {
+        await zk.create("/lock", "", { mode: "ephemeral" });
+        await zk.create("/orders");
+        const withData = await backUp();
+        await zk.delete("/orders");
+        const empty = [await backUp(), await backUp()];
+        expect(await prune(1)).to.deep.equal([empty[0]]);
+        await zk.create("/new");
+        await backUp();
+        expect(await prune(1)).to.deep.equal([empty[1]]);
+        expect(existsSync(withData)).to.equal(true);
+      } finally {
+        await zk.close();
+      }
+    });
+
+    it("prunes the backups of an idle server without digests", async () => {
+      await replaceServer(undefined, { "digest.enabled": false });
+      await write(create("/app"));
+      const [first] = [await backUp(), await backUp()];
+      expect(await prune(1)).to.deep.equal([first]);
+    });
+
+    it("keeps a history separate whose abandoned write was a deletion", async () => {
+      const many = Array.from({ length: 150 }, (_, i) => create(`/app/${i}`));
+      await write(create("/old"), create("/app"), (zk) => Promise.all(many.map((step) => step(zk))));
+      const older = await backUp();
+      await write(remove("/old"));
+      const abandoned = await backUp();
+      await replaceServer(older);
+      const rolledBack = await backUp();
+      for (let session = 0; session < 3; session++) await write();
+      await write(create("/new"));
+      await expectHistories([await backUp(), rolledBack], [abandoned, older]);
+    });
+
+    it("orders a backup that has lost its record by its name", async () => {
+      await write(create("/app"));
+      const older = await backUp();
+      await write(create("/new"));
+      const newer = await backUp();
+      writeFileSync(recordPath(newer), "");
+      expect(await listHistories()).to.deep.equal([[newer, older]]);
+    });
+
+    it("does not delete the history that a restore from files continues", async () => {
+      await write(create("/orders"));
+      const lost = await backUp();
+      await replaceServer();
+      await write(create("/app"));
+      const interim = await backUp();
+      await replaceServer(lost);
+      const current = await backUp();
+      expect(await deleteHistory(parent, lost).catch(String)).to.include("same history as the newest");
+      await deleteHistory(parent, interim);
+      expect(await listHistories()).to.deep.equal([[current, lost]]);
+    });
+
+    it("deletes no history if the newest backup is empty, corrupt or incomplete", async () => {
+      await write(create("/orders"));
+      const lost = await backUp();
+      await replaceServer();
+      await backUp();
+      expect(await deleteHistory(parent, lost).catch(String)).to.include("is empty");
+      await write(create("/orders"));
+      const snapshot = findSnapshot(await backUp());
+      writeFileSync(snapshot, readFileSync(snapshot).fill(1));
+      expect(await deleteHistory(parent, lost).catch(String)).to.include("is unusable");
+      rmSync(snapshot);
+      expect(await deleteHistory(parent, lost).catch(String)).to.include("is incomplete");
+      expect(await describeBackup((await readBackups())[0])).to.include("INCOMPLETE");
+      expect(existsSync(lost)).to.equal(true);
+    });
+
+    it("reports an unreadable backup of unknown history until it is deleted", async () => {
+      await write(create("/orders"));
+      const lost = await backUp();
+      downgradeRecord(lost);
+      writeFileSync(findSnapshot(lost), "truncated");
+      await replaceServer();
+      await write(create("/app"));
+      await backUp();
+      expect(await findDoubts(parent)).to.include("may belong to a lost history");
+      await deleteHistory(parent, lost);
+      expect(await findDoubts(parent)).to.equal("");
+    });
+
+    if (source === "dataDir")
+      it("reports a lost log with --time, also in a backup of the previous release", async () => {
+        await write(create("/first"));
+        await replaceServer(await backUp());
+        await write(create("/second"));
+        const until = { timeMs: Date.now() };
+        const backup = await backUp();
+        expect(await findDoubts(backup, { until })).to.equal("");
+        const data = join(backup, "version-2");
+        rmSync(
+          join(
+            data,
+            readdirSync(data)
+              .filter((name) => name.startsWith("log."))
+              .toSorted()
+              .at(-1) ?? "",
+          ),
+        );
+        expect(await findDoubts(backup, { until })).to.include("is incomplete");
+        downgradeRecord(backup);
+        await backUp();
+        for (const more of [{}, { until }])
+          expect(await findDoubts(backup, more)).to.include("is incomplete");
+      });
+
     if (source === "dataDir")
       it("reports a source that is incomplete or ends before the requested time", async () => {
-        async function findDoubts(place: string, more: Partial<StateSource> = {}): Promise<string> {
-          const doubts: string[] = [];
-          await findState({ place, logs: undefined, until: undefined, form, ...more }, (doubt) => {
-            doubts.push(doubt);
-          });
-          return doubts.join("\n");
-        }
         await write(create("/app"));
         const backup = await backUp();
         expect(await findDoubts(backup)).to.equal("");

@@ -9,10 +9,15 @@ if [ -d /tls ]; then
   web=https port=2281
 fi
 if [ "$0" = backup ]; then
+  # The log advises this command, with a backup in place of {}.
+  kubectl="kubectl --namespace ${NAMESPACE:-default}"
+  export ZABRA_DELETE_HISTORY_COMMAND="$kubectl create job delete-history --from=cronjob/$SERVICE-restore \
+--dry-run=client -o yaml | kubectl set env --local -f - -o yaml DELETE_HISTORY={} | $kubectl create -f -"
   exec zabra backup "/backups/$SERVICE" --from "$web://$HOST:8080" --gzip --keep "$KEEP" "$@"
 fi
 # Paths in the log are then the values that BACKUP and DELETE_HISTORY take.
 cd /backups
+echo "In this job, pass a backup as BACKUP, use FORCE=true for --force, and omit all variables for --list." >&2
 if [ -n "${DELETE_HISTORY:-}" ]; then
   if [ -n "${BACKUP:-}" ]; then
     echo "nothing was changed: set either BACKUP or DELETE_HISTORY, not both" >&2
