@@ -26,7 +26,7 @@ export interface Fingerprint {
   /** The state has every transaction up to this one. A fuzzy snapshot also has some later ones. */
   readonly zxid: bigint;
   readonly root: Mark;
-  /** Persistent top-level znodes, which are the likeliest to survive, and the most recently changed znodes. */
+  /** Persistent top-level znodes, which usually survive, and the most recently changed znodes. */
   readonly marks: readonly Mark[];
   /** Every znode that changed after this zxid is in `marks`. */
   readonly completeAfter: bigint;
