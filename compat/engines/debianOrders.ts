@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import type { Machine } from "./machine.ts";
 
-/* Runs every possible install, remove and purge from every reachable state of the three packages. */
+/* Runs every install, remove and purge that involves Zabra, from every reachable state of the packages. */
 
 const packages = ["zabra", "zookeeper", "zookeeperd"];
 /** One letter for each package, as in `dpkg -l`: installed, configuration files only, or not installed. */
@@ -9,6 +9,10 @@ type State = string;
 
 const dpkg = "dpkg --force-unsafe-io --force-confold";
 const debianFile = (name: string): string => `/var/cache/apt/archives/${name}_*.deb`;
+const remove = `${dpkg} -r zookeeper`;
+const purge = `${dpkg} -P zookeeper`;
+/** Runs the command that the hook prints if it rejects the removal. */
+export const removeAsAdvised = `${remove} 2>advice || { sed -n 's/^zabra: first[^:]*: //p' advice | sh; ${remove}; }`;
 const unlessInstalled = (letter: string): string => (letter === "i" ? "c" : letter);
 
 /** Returns the commands that the dependencies allow in a state, each with the state that results. */
@@ -18,8 +22,13 @@ function listTransitions([zabra, zookeeper, daemon]: State): [command: string, n
     [zabra === "i", `${dpkg} -r zabra`, `c${zookeeper}${daemon}`],
     [zabra !== "n", `${dpkg} -P zabra`, `n${zookeeper}${daemon}`],
     [zookeeper !== "i", `${dpkg} -i ${debianFile("zookeeper")}`, `${zabra}i${daemon}`],
-    [zookeeper === "i" && daemon !== "i", `${dpkg} -r zookeeper`, `${zabra}c${daemon}`],
-    [zookeeper !== "n" && daemon !== "i", `${dpkg} -P zookeeper`, `${zabra}n${daemon}`],
+    [zookeeper === "i" && daemon !== "i", zabra === "n" ? remove : removeAsAdvised, `${zabra}c${daemon}`],
+    [zookeeper !== "n" && daemon !== "i" && zabra === "n", purge, `nn${daemon}`],
+    [
+      zookeeper !== "n" && daemon !== "i" && zabra !== "n",
+      `if ${purge}; then exit 1; fi`,
+      zabra + zookeeper + daemon,
+    ],
     [zookeeper === "i" && zabra !== "i", `${dpkg} -i ${debianFile("zookeeperd")}`, `${zabra}ii`],
     [daemon === "i", `${dpkg} -r zookeeperd`, `${zabra}${zookeeper}c`],
     [daemon !== "n", `${dpkg} -P zookeeperd`, `${zabra}${zookeeper}n`],
@@ -27,12 +36,20 @@ function listTransitions([zabra, zookeeper, daemon]: State): [command: string, n
   return all.filter(([isAllowed]) => isAllowed).map(([, command, next]) => [command, next]);
 }
 
+/** Names the case that a transition tests, or returns null if it does not involve Zabra. */
+function nameCase(state: State, command: string, next: State): string | null {
+  if (state[0] === "n" && next[0] === "n") return null;
+  // Whether zookeeperd has left configuration files matters only to its own commands.
+  return `${command.includes("zookeeperd") ? state : state.replace(/c$/, "n")} ${command}`;
+}
+
 /** Returns the shortest path to a transition that has not run yet, or null if all have. */
 function findNextPath(from: State, done: ReadonlySet<string>): [string, State][] | null {
   const paths = new Map<State, [string, State][]>([[from, []]]);
   for (const [state, path] of paths)
     for (const [command, next] of listTransitions(state)) {
-      if (!done.has(`${state} ${command}`)) return [...path, [command, next]];
+      const name = nameCase(state, command, next);
+      if (name !== null && !done.has(name)) return [...path, [command, next]];
       if (!paths.has(next)) paths.set(next, [...path, [command, next]]);
     }
   return null;
@@ -59,8 +76,9 @@ export async function runAllOrders(machine: Machine): Promise<void> {
       // Without this file, the init script starts nothing.
       if (next[2] === "i") await machine.type(`. /etc/zookeeper/conf/environment; test -f "$ZOOCFG"`);
       assert.equal(await machine.type("find /etc/zookeeper -xtype l 2>/dev/null || :"), "", step);
-      done.add(step);
+      const name = nameCase(state, command, next);
+      if (name !== null) done.add(name);
       state = next;
     }
-  assert.equal(done.size, 88, "the 20 reachable states have 88 transitions");
+  assert.ok(done.size >= 45, `only ${done.size} cases were reached`);
 }

@@ -11,7 +11,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { root } from "../deploy/image.ts";
 import { check, end } from "../ensemble/checks.ts";
-import { runAllOrders } from "./debianOrders.ts";
+import { removeAsAdvised, runAllOrders } from "./debianOrders.ts";
 import { debianWithApache, debianWithSystemd, Machine } from "./machine.ts";
 import { eventually, run, skipFor, whyNotWith } from "./programs.ts";
 
@@ -101,6 +101,11 @@ async function expect(commands: string, ...patterns: readonly RegExp[]): Promise
   for (const pattern of patterns) assert.match(told, pattern);
 }
 
+/** Expects the hook to reject a command. */
+async function expectRejected(command: string, reason: RegExp): Promise<void> {
+  await expect(`if ${command}; then exit 1; fi`, reason);
+}
+
 async function reboot(): Promise<void> {
   await machine.halt();
   await machine.boot();
@@ -124,6 +129,20 @@ await check("a purge leaves no trace in an existing configuration directory", as
     useradd --system zookeeper`);
   await expectNoTrace("dpkg -i light.deb; dpkg -P zabra");
   await machine.type(`${allowStarts}; rm -r /etc/zookeeper; userdel zookeeper`);
+});
+
+await check("Zabra can be reinstalled after a purge that left a file in conf", async () => {
+  await machine.type(`${forbidStarts}; dpkg -i light.deb; touch /etc/zookeeper/conf/zoo.cfg.bak; dpkg -P zabra
+    dpkg -i light.deb; test -s /etc/zookeeper/conf/zoo.cfg; dpkg -P zabra
+    ${allowStarts}; rm -r /etc/zookeeper`);
+});
+
+await check("a disabled service stays disabled after a removal and a reinstallation", async () => {
+  await expect(
+    `${forbidStarts}; dpkg -i light.deb; systemctl disable zookeeper; dpkg -r zabra; dpkg -i light.deb
+    systemctl is-enabled zookeeper || :; dpkg -P zabra; ${allowStarts}`,
+    /^disabled$/m,
+  );
 });
 
 await check("a masked service stays masked", () =>
@@ -157,6 +176,13 @@ await check("an upgrade starts the server again, and leaves a disabled one alone
     `systemctl disable --now zookeeper; dpkg -i zabra.deb; ${pid}; systemctl enable --now zookeeper`,
     /^0$/m,
   );
+});
+
+await check("a start fails while another server holds the port", async () => {
+  await machine.type(`systemctl stop zookeeper; systemd-run --unit other zabra --port 2181 --memory`);
+  await eventually(() => machine.type("/usr/lib/zabra/service status"));
+  await machine.type(`for _ in {1..6}; do if systemctl restart zookeeper; then exit 1; fi; done
+    systemctl stop other; systemctl restart zookeeper`);
 });
 
 await check("the unit of the manual keeps data wherever zoo.cfg puts them", async () => {
@@ -257,17 +283,19 @@ await check("Apache's server goes on with what Zabra has written, and Zabra agai
 });
 
 await check("removing zookeeper keeps the selected configuration for a rollback", async () => {
-  await machine.type("apt-get remove --yes zookeeper; systemctl restart zookeeper");
+  await expectRejected("apt-get remove --yes zookeeper", /would delete the link \/etc\/zookeeper\/conf/);
+  await machine.type(`${removeAsAdvised}; systemctl restart zookeeper`);
   await expectTakenOver();
   await machine.type("apt-get install --yes zookeeperd");
   await eventually(() => expect(`${readOld}; ${server}`, /^of-Apache$/m, /^zookeeper +\S*java /m));
   await machine.type(install);
 });
 
-await check("a purge of Debian's packages takes nothing, also after an upgrade of them", async () => {
-  await machine.type(`apt-get install --yes --reinstall zookeeper
-    apt-get purge --yes --autoremove zookeeperd zookeeper
-    test ! -e /usr/share/java/zookeeper.jar; test -s /var/log/zookeeper/zookeeper.log`);
+await check("the advice of the hook removes Debian's packages and keeps the settings", async () => {
+  await machine.type("apt-get install --yes --reinstall zookeeper");
+  await expectRejected("apt-get purge --yes zookeeperd", /settings in \/etc\/default\/zookeeper/);
+  await machine.type(`dpkg -P zookeeperd 2>&1 | sed -n 's/^zabra: first[^:]*: //p' | sh
+    apt-get purge --yes zookeeperd; apt-get remove --yes zookeeper; test -s /var/log/zookeeper/zookeeper.log`);
   await reboot();
   await expectTakenOver();
 });
@@ -275,11 +303,12 @@ await check("a purge of Debian's packages takes nothing, also after an upgrade o
 await bootWithApache("untouched");
 
 await check(
-  "with the configuration as Debian ships it, one command may install Zabra and purge both",
+  "a command that installs Zabra and purges both packages keeps the data, and can be completed",
   async () => {
     await eventually(() => machine.type(`${zkCli} create /old of-Apache`));
     await machine.type("touch /var/lib/zookeeper/mark");
-    await machine.type(`${install} --purge zookeeperd- zookeeper-`);
+    await expectRejected(`${install} --purge zookeeperd- zookeeper-`, /purging zookeeper would delete/);
+    await machine.type("dpkg --configure -a");
     await expect(
       `${zkCli} get /old; ${server}; ls /var/lib/zookeeper/mark`,
       /^of-Apache$/m,
@@ -328,32 +357,63 @@ await check("a simulated or rejected purge changes nothing", async () => {
     mkdir -p /tmp/other/var/lib/dpkg; dpkg --root /tmp/other -P zookeeperd zookeeper`);
 });
 
-await check("the data is protected after Zabra is removed, also on a file system of its own", async () => {
-  await machine.type("cp -a /var/lib/zookeeper /srv/disk; mount --bind /srv/disk /var/lib/zookeeper");
-  await expectProtected("apt-get purge --yes zookeeperd zookeeper");
-  await machine.type("umount /var/lib/zookeeper; apt-get install --yes zookeeperd");
+const purgeReason = /purging zookeeper would delete/;
+/** Builds, installs and purges a package that has nothing to do with ZooKeeper. */
+const useOtherPackage = `mkdir -p other/DEBIAN
+  printf 'Package: other\\nVersion: 1\\nArchitecture: all\\nMaintainer: none\\nDescription: none\\n' >other/DEBIAN/control
+  dpkg-deb -b other; dpkg -i other.deb; apt-get purge --yes other; dpkg -i other.deb; dpkg -P other`;
+
+await check(
+  "the data is protected after Zabra is removed, and if it is purged in the same command",
+  async () => {
+    await expectRejected("apt-get purge --yes zookeeperd zookeeper", purgeReason);
+    await machine.type("dpkg -i light.deb");
+    await expectRejected("apt-get purge --yes zabra zookeeperd zookeeper", purgeReason);
+    await expectProtected(useOtherPackage);
+  },
+);
+
+await check("an autoremove works and keeps zookeeper", () =>
+  expectProtected("apt-mark auto zookeeper; apt-get autoremove --purge --yes; test -e /usr/bin/zooinspector"),
+);
+
+await check("a purge is rejected without /proc, with --root, and next to a second dpkg", async () => {
+  await expectRejected("unshare --mount sh -ec 'mount -t tmpfs none /proc; dpkg -P zookeeper'", purgeReason);
+  await expectRejected(
+    "unshare --mount sh -ec 'mount --bind / /mnt; dpkg --root /mnt -P zookeeper'",
+    purgeReason,
+  );
+  await expectProtected("dpkg -P zookeeper & dpkg --configure -a || :; if wait $!; then exit 1; fi");
+});
+
+await check("no removal deletes a symlink or the file behind it", async () => {
+  for (const [path, command] of [
+    ["/etc/zookeeper", "dpkg -P zookeeper"],
+    ["/etc/zookeeper/conf_example/zoo.cfg", "dpkg -P zookeeper"],
+    ["/etc/zookeeper/conf", "dpkg -r zookeeper"],
+    ["/etc/default/zookeeper", "dpkg -P zookeeperd"],
+    ["/var/lib/zookeeper", "dpkg -r zookeeper"],
+  ]) {
+    await machine.type(`mv ${path} /srv/moved; ln -s /srv/moved ${path}`);
+    await expectRejected(command, /^zabra: .* would delete/m);
+    await machine.type(`dpkg --configure -a; test -e ${path}; rm ${path}; mv /srv/moved ${path}`);
+  }
 });
 
 await check(
-  "the data is protected in a chroot without systemd and /proc, also behind a symlink",
+  "neither a rejected purge of a removed package nor a corrupt hook blocks other packages",
   async () => {
-    await machine.type("rm -r /var/lib/zookeeper; ln -s /srv/disk /var/lib/zookeeper");
-    await expectProtected(`unshare --mount sh -ec 'mount -t tmpfs none /run; mount -t tmpfs none /proc
-    dpkg -i light.deb; dpkg -P zookeeperd zookeeper'`);
-    await machine.type(
-      "rm /var/lib/zookeeper; mv /srv/disk /var/lib/zookeeper; apt-get install --yes zookeeperd",
-    );
+    await expectProtected(removeAsAdvised);
+    await expectRejected("apt-get purge --yes zookeeper", purgeReason);
+    await expectProtected(useOtherPackage);
+    await expectProtected(`echo 'if (' >/var/lib/zabra-package/dpkg-hook; ${useOtherPackage}`);
   },
 );
 
-await check(
-  "the data is protected from an autoremove, and if Zabra is purged in the same command",
-  async () => {
-    await expectProtected("dpkg -i light.deb; apt-get purge --yes zabra zookeeperd zookeeper");
-    await machine.type("apt-get install --yes zookeeperd; apt-mark auto zookeeper; dpkg -i light.deb");
-    await expectProtected("apt-get autoremove --purge --yes; test ! -e /usr/bin/zooinspector");
-  },
-);
+await check("a downgrade to the last release deletes the hook", async () => {
+  await machine.type("dpkg -i earlier.deb");
+  assert.equal(await machine.type("find /etc/apt /etc/dpkg /var/lib -maxdepth 2 -name '*zabra*'"), "");
+});
 
 await bootWithApache("orders");
 
@@ -362,8 +422,17 @@ await check("every order of install, remove and purge works, and keeps the data"
   await runAllOrders(machine);
 });
 
+await check("installing zookeeper does not redirect a server that uses /etc/zookeeper/zoo.cfg", async () => {
+  await expect(
+    `dpkg -P zabra; dpkg -P zookeeperd zookeeper; rm -rf /etc/zookeeper; mkdir /etc/zookeeper
+    echo dataDir=/srv/own >/etc/zookeeper/zoo.cfg; dpkg -i light.deb; apt-get install --yes zookeeper
+    . /etc/zookeeper/conf/environment; cat "$ZOOCFG"`,
+    /^dataDir=\/srv\/own$/m,
+  );
+});
+
 await check("zookeeperd continues with the data and ID of a server that began as Zabra", async () => {
-  await machine.type(`dpkg -P zabra zookeeperd zookeeper; ${allowStarts}
+  await machine.type(`dpkg -P zabra; dpkg -P zookeeper; ${allowStarts}
     rm -rf /etc/zookeeper /etc/default/zookeeper /var/lib/zookeeper
     ${install}; ${zkCli} create /first of-Zabra; echo 7 >/var/lib/zookeeper/myid
     apt-get install --yes zookeeperd; dpkg -P zabra; systemctl restart zookeeper`);
