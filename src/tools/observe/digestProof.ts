@@ -20,6 +20,8 @@ export class DigestProof {
   /** Whether the last digest did not match, or a member would have rejected an earlier one. */
   hasMismatch = false;
   readonly #doubt = new DigestDoubt();
+  /** Like `#doubt`, but syncs without a pause do not make the leader count as idle, as for a member. */
+  readonly #memberDoubt = new DigestDoubt();
   #suspect: { readonly zxid: bigint; readonly sinceMs: number; isConfirmed: boolean } | null = null;
   #isRejected = false;
   #lastGap = 0n;
@@ -31,7 +33,7 @@ export class DigestProof {
 
   /** Whether a mismatch would be tolerated only because the leader was not seen idle. */
   get awaitsRest(): boolean {
-    return this.#doubt.isOpen || this.#doubt.isRootSet;
+    return this.#memberDoubt.isOpen || this.#memberDoubt.isRootSet;
   }
 
   /** The first transaction with an unexplained mismatch, or null. */
@@ -42,7 +44,7 @@ export class DigestProof {
   /** Starts over with a tree from a snapshot or from disk, possibly within a run of mispredictions. */
   begin(hasMismatch: boolean): void {
     this.hasMismatch = hasMismatch;
-    this.#doubt.isOpen = true;
+    this.#doubt.isOpen = this.#memberDoubt.isOpen = true;
     this.#suspect = null;
     this.#isRejected = false;
     this.#lastGap = 0n;
@@ -54,19 +56,20 @@ export class DigestProof {
    * @param isExplained Whether a known fault yields this gap for a create or a multi.
    */
   applied(zxid: bigint, op: TxnOp, gap: bigint | null, isExplained: () => boolean, nowMs: number): void {
-    const verdict = this.#doubt.applied(gap === null ? null : gap === 0n, op);
+    const fits = gap === null ? null : gap === 0n;
+    const verdict = this.#doubt.applied(fits, op);
+    this.#isRejected = this.#memberDoubt.applied(fits, op) === "differs" || this.#isRejected;
     if (gap === null) return;
     this.#appliedMs = nowMs;
     this.#syncWeight &&= 0;
     if (verdict !== "inherited") this.#rests = 0;
-    this.#isRejected ||= verdict === "differs";
     if (gap === 0n) {
       this.compared++;
       if (!this.#isRejected) this.#suspect = null;
     } else if (this.#suspect !== null) this.#suspect.isConfirmed = true;
     else if (verdict !== "inherited") {
       // A new misprediction does not repeat the previous gap.
-      if (this.#isRejected || gap === this.#lastGap || (verdict === "possible" && !isExplained()))
+      if (verdict === "differs" || gap === this.#lastGap || (verdict === "possible" && !isExplained()))
         this.#suspect = { zxid, sinceMs: nowMs, isConfirmed: this.#isRejected || this.hasMismatch };
     }
     this.hasMismatch = gap !== 0n || this.#isRejected;
@@ -86,6 +89,7 @@ export class DigestProof {
 
   onSyncEnd(isAnswered: boolean): void {
     if (isAnswered) this.#rests += this.#syncWeight ?? 0;
+    if (isAnswered && this.#syncWeight === briefRests) this.#memberDoubt.onLeaderIdle();
     this.#syncWeight = null;
     if (this.#rests >= briefRests) this.#doubt.onLeaderIdle();
   }

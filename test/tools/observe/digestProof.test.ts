@@ -44,6 +44,17 @@ describe("the proof by digests", () => {
     expect(proof.differsAt(2000)).to.equal(1n);
   });
 
+  it("drops a suspicion from brief syncs when a digest matches, because the leader may apply late", () => {
+    proof.applied(1n, create, 5n, explained, 0);
+    for (let i = 1; i <= 9; i++) {
+      if (proof.asks(30 * i - 1)) proof.onSyncEnd(true);
+      proof.applied(BigInt(1 + i), opOf(OpCode.setData), 5n, unexplained, 30 * i);
+    }
+    expect(proof.suspectZxid).not.to.equal(null);
+    proof.applied(11n, opOf(OpCode.setData), 0n, unexplained, 300);
+    expect(proof.differsAt(1e9)).to.equal(null);
+  });
+
   it("excuses a false prediction for as long as writes overtake its syncs", () => {
     proof.applied(1n, create, 5n, explained, 0);
     for (let ms = 50; ms < 600_000; ms += 50) {
