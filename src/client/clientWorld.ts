@@ -32,6 +32,8 @@ export interface ClientWorld {
   open(address: ServerAddress, events: LinkEvents): Link;
   /** Calls `run` after `ms` milliseconds. Returns a function that prevents it. */
   after(ms: number, run: () => void): () => void;
+  /** True if time is virtual, so that all work must be scheduled with `after`. */
+  readonly isSimulated?: boolean;
   /** Milliseconds of a clock that never jumps. */
   nowMs(): number;
   /** Returns `count` bytes that nobody can guess. */

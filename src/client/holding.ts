@@ -1,3 +1,4 @@
+import type { ClientWorld } from "./clientWorld.ts";
 import { trackAcquisition } from "./acquisitions.ts";
 import { LockLostError, outageListeners } from "./lockLoss.ts";
 import { errorText } from "../core/thrown.ts";
@@ -99,12 +100,27 @@ async function confirmOwnership(
     const [, stat] = await retryThrottled(zk, send, signal);
     // Continue in a new event-loop iteration. There, no other promise callback can close the session between
     // the check below and the caller's first statement.
-    await new Promise<void>((resolve) => session.world.after(0, resolve));
+    await nextIteration(session.world);
     signal?.throwIfAborted();
     // The read may have waited out an outage.
     if (session.proof.isUsable && !session.hasEnded)
       return stat?.ephemeralOwner === session.id ? stat.czxid : null;
   }
+}
+
+/** Avoids timers, which tests replace and background tabs throttle. jsdom has no MessageChannel. */
+function nextIteration(world: ClientWorld): Promise<void> {
+  return new Promise((resolve) => {
+    if (world.isSimulated === true || typeof MessageChannel === "undefined")
+      return void world.after(0, resolve);
+    const { port1, port2 } = new MessageChannel();
+    port1.addEventListener("message", () => {
+      port1.close();
+      resolve();
+    });
+    port1.start();
+    port2.postMessage(null, []);
+  });
 }
 
 interface Holding {

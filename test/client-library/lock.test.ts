@@ -2,6 +2,8 @@ import { once } from "node:events";
 import { expect } from "chai";
 import { formatHex } from "../../protocol/longs.ts";
 import { connect, lock, SessionExpiredError, type ZooKeeper } from "../../src/client/node/nodeClient.ts";
+import { connectWith } from "../../src/client/connectWith.ts";
+import { sessionOf } from "../../src/client/zooKeeper.ts";
 import { startTestServer, type TestServer } from "../../src/testing/startTestServer.ts";
 import { rejection } from "./rejection.ts";
 
@@ -36,6 +38,12 @@ describe("a lock of the client library", () => {
   const taken = async (count: number): Promise<void> => {
     while ((await places()) < count) await second.exists("/locks/job");
   };
+
+  it("is acquired although fake timers never fire", async () => {
+    const world = { ...sessionOf(first).world, after: () => () => {} };
+    await using zk = await connectWith(world, server.connectString, {});
+    await (await lock(zk, "/frozen")).release();
+  });
 
   it("is held by one at a time, in the order of the calls, with rising tokens", async () => {
     const held = await lock(first, "/locks/job");

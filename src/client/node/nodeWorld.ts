@@ -1,17 +1,12 @@
 import { randomBytes } from "node:crypto";
 import type { Duplex } from "node:stream";
 import { nodeHashFunctions } from "../../node/nodeHashFunctions.ts";
-import { clearImmediate, clearTimeout, setImmediate, setTimeout, steadyMs } from "../../node/realTime.ts";
+import { clearTimeout, setTimeout, steadyMs } from "../../node/realTime.ts";
 import type { ClientWorld, Link, LinkEvents } from "../clientWorld.ts";
 
 /** What the client library needs of Node, whatever its links are. */
 export const nodeWorld: Omit<ClientWorld, "open"> = {
   after(ms, run) {
-    // Every lock acquisition waits for this, and a timeout takes at least 1 ms.
-    if (ms === 0) {
-      const immediate = setImmediate(run);
-      return () => clearImmediate(immediate);
-    }
     const timer = setTimeout(run, ms);
     return () => clearTimeout(timer);
   },

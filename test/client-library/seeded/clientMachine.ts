@@ -54,6 +54,8 @@ export class ClientMachine implements ClientWorld {
     return Uint8Array.from({ length: count }, () => this.#random.below(256));
   }
 
+  readonly isSimulated = true;
+
   after(ms: number, run: () => void): () => void {
     const { time } = this.#ensemble;
     const due = (): void => {
