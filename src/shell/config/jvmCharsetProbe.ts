@@ -22,6 +22,9 @@ export function probeJvmCharset(
     // Never run another user's program. In a container, the program and the locales are different files.
     const isEquivalent =
       statSync(directory).uid === process.getuid?.() &&
+      [0, process.getuid()].includes(statSync(java).uid) &&
+      // The process may have changed its owner and its program since the first lookup.
+      readlinkSync(`${directory}/exe`) === java &&
       ["ns/mnt", "root"].every(
         (name) => readlinkSync(`${directory}/${name}`) === readlinkSync(`/proc/self/${name}`),
       );
