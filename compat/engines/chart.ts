@@ -70,7 +70,9 @@ async function configurationOf(values: object): Promise<string> {
   });
   const root = mkdtempSync(join(folder, "root-"));
   await call("cp", ["-alT", image, root]);
-  const variables = Object.fromEntries(env.map(({ name, value }) => [name, value ?? ""]));
+  const variables = Object.fromEntries(
+    env.map(({ name, value = "" }) => [name, value.replaceAll("$(ZABRA_NAMESPACE)", "default")]),
+  );
   const instead = "sh -c 'zabra --check-config /conf/zoo.cfg && zabra --print-config /conf/zoo.cfg' 2>&1";
   const words = command.map((word) => word.replace("zkServer.sh start-foreground", instead));
   const [program, ...rest] = inContainer(

@@ -154,6 +154,7 @@ async function checkUpgradeGuards(directory: string): Promise<void> {
     await upgrade(live, { replicas: 2 });
   }
   await assert.rejects(upgrade(stopped, { replicas: 1 }), /cannot start 1 of the 3 stopped members/);
+  await assert.rejects(upgrade({ ...stopped, ConfigMap: {} }, { replicas: 1 }), /cannot start 1 of the 3/);
   await upgrade({ ...stopped, PersistentVolumeClaim: {} }, { ...noToken, replicas: 1 });
   const oldPods = { ...running, Pod: { spec: { automountServiceAccountToken: false } } };
   await assert.rejects(upgrade(oldPods, { replicas: 1 }), /without a service account token/);
@@ -183,7 +184,7 @@ export async function checkValues(directory: string): Promise<void> {
       },
       volumeClaimTemplates: ["data", "datalog"].map((name) => ({ metadata: { name }, spec: claim })),
       "template.spec.containers.0.env.ZABRA_MEMBER_ADDRESS.value":
-        "zookeeper-{ordinal}.zookeeper-members.default.svc.cluster.local:2888:3888",
+        "zookeeper-{ordinal}.zookeeper-members.$(ZABRA_NAMESPACE).svc.cluster.local:2888:3888",
     });
   });
   await check("jobs use podAnnotations unless they have their own", async () => {
@@ -201,7 +202,8 @@ export async function checkValues(directory: string): Promise<void> {
     assert.doesNotMatch(Object.keys(all).join(), /zookeeper|Role|ServiceAccount/);
     assertFields(field(all["StatefulSet/no"], podSpec), {
       serviceAccountName: "ours",
-      "containers.0.env.ZABRA_MEMBER_ADDRESS.value": "no-{ordinal}.no-members.default.svc.corp:2888:3888",
+      "containers.0.env.ZABRA_MEMBER_ADDRESS.value":
+        "no-{ordinal}.no-members.$(ZABRA_NAMESPACE).svc.corp:2888:3888",
     });
   });
   await check("warns about two servers, but not about three", async () => {

@@ -51,7 +51,15 @@ export async function checkCopiedVolumes(production: Ensemble): Promise<void> {
     await production.ask((zk) => zk.create("/orders"));
     await staging.createNamespace();
     await copyVolumes(production, staging);
-    await install(staging);
+    // A backup tool restores the resources as they are, with only their namespace changed.
+    const resources = await call("helm", [
+      "get",
+      "manifest",
+      "zookeeper",
+      "--namespace",
+      production.namespace,
+    ]);
+    await call("kubectl", ["--namespace", staging.namespace, "create", "--filename=-"], resources);
     for (const ordinal of [0, 1, 2])
       await eventually(async () => {
         const log = await staging.kubectl("logs", `zookeeper-${ordinal}`);

@@ -133,6 +133,13 @@ describe("copied volumes", function () {
         expect(await outcomeOf(pod)).to.include("comes from another deployment");
       });
 
+      it("are rejected, even for adoption, if the variables still name the original namespace", async () => {
+        const pod = await createVolume(production);
+        moveToStaging(pod, production);
+        pod.adopts = true;
+        expect(await outcomeOf(pod)).to.include("runs in the namespace staging, but ZABRA_MEMBER_ADDRESS");
+      });
+
       it("start where they are, with members added by hand and with another spelling", async () => {
         const pod = await createVolume(production, [external]);
         expect(await outcomeOf(pod.deploy("zk-{id}.zk:2888:3888"))).to.include(external);

@@ -139,6 +139,7 @@ serviceAccount:
   # automountServiceAccountToken is accepted as an alias.
   automount: true
 rbac:
+  # If false, bind a Role like templates/role.yaml yourself before you lower replicas. The chart cannot check that.
   create: true
 
 backup:

@@ -42,6 +42,7 @@ export function checkVolumes(
   if (!env["ZABRA_MEMBER_ADDRESS"]) return null;
   const scaling = readScaling(config, env);
   const { dataDir } = config.disk;
+  rejectOtherNamespace(scaling, domain);
   const mayAdopt = isAdoptionEnabled(env);
   const original = findOriginalMember(scaling, dataDir, domain, mayAdopt);
   if (mayAdopt || original === null) return original;
@@ -79,6 +80,21 @@ export async function prepareVolumes(
   }
   saveLocation(dataDir, { server: scaling.serverOf(scaling.ensemble.sid), domain }, log);
   return adopted === null ? loaded : reloadConfig();
+}
+
+/**
+ * A StatefulSet that was copied along with its volumes may still have the original namespace in its
+ * variables.
+ */
+function rejectOtherNamespace({ ensemble, serverOf }: Scaling, domain: string): void {
+  const { host } = serverOf(ensemble.sid).addresses[0];
+  const [own, named] = [domain, host].map((name) => /([^.]+)\.svc(\.|$)/.exec(name.toLowerCase())?.[1]);
+  if (own === undefined || named === undefined || own === named) return;
+  throw new ZabraError(
+    `this pod runs in the namespace ${own}, but ZABRA_MEMBER_ADDRESS names it ${host}. It has not contacted the servers in ${named}`,
+    `replace the namespace in ZABRA_MEMBER_ADDRESS and ZOO_SERVERS, and then delete the pods: kubectl -n ${own} edit statefulset`,
+    { code: "MEMBERS" },
+  );
 }
 
 function isAdoptionEnabled({ ZABRA_ADOPT_VOLUMES: value = "" }: Environment): boolean {

@@ -91,7 +91,7 @@ zabra.console: true
 {{- if not (include "zabra.isPlain" .) }}
 # Unlike localhost, the pod's own name is in every certificate.
 - { name: ZABRA_POD, valueFrom: { fieldRef: { fieldPath: metadata.name } } }
-- { name: ZABRA_CONNECT_STRING, value: "$(ZABRA_POD).{{ include "zabra.domain" . }}:2281" }
+- { name: ZABRA_CONNECT_STRING, value: "$(ZABRA_POD).{{ include "zabra.podDomain" . }}:2281" }
 {{- end }}
 {{- $clientFlags := include "zabra.clientFlags" . | trim }}
 {{- range .Values.extraEnv }}

@@ -16,6 +16,11 @@
 {{ include "zabra.name" . }}-members.{{ .Release.Namespace }}.svc.{{ .Values.clusterDomain }}
 {{- end }}
 
+{{/* The same for a server's environment, where Kubernetes inserts the namespace in which the pod really runs. */}}
+{{- define "zabra.podDomain" -}}
+{{ include "zabra.name" . }}-members.$(ZABRA_NAMESPACE).svc.{{ .Values.clusterDomain }}
+{{- end }}
+
 {{- define "zabra.release" -}}
 app.kubernetes.io/name: {{ .Values.nameOverride | default .Chart.Name | quote }}
 app.kubernetes.io/instance: {{ quote .Release.Name }}

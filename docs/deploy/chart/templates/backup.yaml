@@ -40,7 +40,7 @@ spec:
               command: [sh, -c, {{ .Files.Get "files/job.sh" | quote }}, {{ $job }}]
               env:
                 - { name: SERVICE, value: {{ quote $name }} }
-                - { name: NAMESPACE, value: {{ quote .Release.Namespace }} }
+                - { name: NAMESPACE, valueFrom: { fieldRef: { fieldPath: metadata.namespace } } }
                 - { name: HOST, value: {{ include "zabra.internalService" . | quote }} }
                 - { name: KEEP, value: {{ quote .Values.backup.keep }} }
                 {{- if .Values.logins.secret }}

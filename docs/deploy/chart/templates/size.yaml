@@ -6,10 +6,12 @@
 {{- $volumes = max $volumes (regexFind "[0-9]+$" .metadata.name | atoi | add1) }}
 {{- end }}
 {{- end }}
-{{- $running := lookup "apps/v1" "StatefulSet" .Release.Namespace $name | dig "spec" "replicas" 0 | int }}
+{{- $set := lookup "apps/v1" "StatefulSet" .Release.Namespace $name }}
+{{- $running := dig "spec" "replicas" 0 $set | int }}
 {{- $stored := lookup "v1" "ConfigMap" .Release.Namespace (print $name "-size") | dig "data" dict }}
-{{- /* Scaling to 0 removes no member, unless the volumes are deleted too. */}}
-{{- $members := $running | default (min $volumes ($stored.lastReplicas | default $stored.replicas | int)) | int }}
+{{- /* Scaling to 0 removes no member, unless the volumes are deleted too. Earlier charts stored no size. */}}
+{{- $lastSize := $stored.lastReplicas | default $stored.replicas | default (empty $set | ternary 0 $volumes) | int }}
+{{- $members := $running | default (min $volumes $lastSize) | int }}
 {{- if and (gt $replicas 0) (lt $replicas $members) }}
 {{- $hasToken := include "zabra.hasToken" . }}
 {{- range until $running }}
@@ -17,7 +19,7 @@
 {{- $hasToken = and $hasToken (dig "spec" "automountServiceAccountToken" true $pod) }}
 {{- end }}
 {{- if not $hasToken }}
-{{- fail (printf "cannot scale from %d to %d servers without a service account token: the deleted pods would stay members, and the ensemble could lose its quorum. First upgrade with replicas=%d and serviceAccount.automount=true (and without automountServiceAccountToken=false), wait until all pods are replaced, and then lower replicas" $members $replicas $members) }}
+{{- fail (printf "cannot scale from %d to %d servers without a service account token: the deleted pods would stay members, and the ensemble could lose its quorum. First upgrade with replicas=%d and serviceAccount.automount=true (and without automountServiceAccountToken=false), wait until all pods are replaced, and then lower replicas. If the extra pods have never started, they are not members: use helm rollback" $members $replicas $members) }}
 {{- end }}
 {{- if and (eq $running 0) (le (mul 2 $replicas) $members) }}
 {{- fail (printf "cannot start %d of the %d stopped members, which is no quorum. First upgrade with replicas=%d, wait until the pods are ready, and then lower replicas" $replicas $members $members) }}

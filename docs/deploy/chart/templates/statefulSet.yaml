@@ -1,5 +1,5 @@
 {{- $name := include "zabra.name" . }}
-{{- $domain := include "zabra.domain" . }}
+{{- $domain := include "zabra.podDomain" . }}
 {{- $isTls := include "zabra.tlsSecret" . }}
 {{- $scheme := empty $isTls | ternary "HTTP" "HTTPS" }}
 {{- $selector := dict "matchLabels" (include "zabra.servers" . | fromYaml) }}
@@ -91,11 +91,12 @@ spec:
           env:
             - { name: ZABRA_STATEFULSET, value: {{ quote $name }} }
             - { name: ZABRA_SIZE_DIR, value: /size }
+            # Not the release's namespace: a backup tool may restore this StatefulSet into another one.
+            - { name: ZABRA_NAMESPACE, valueFrom: { fieldRef: { fieldPath: metadata.namespace } } }
             # For the commands that the log and the doctor print.
-            - { name: ZABRA_NAMESPACE, value: {{ quote .Release.Namespace }} }
             - name: ZABRA_SCALE_COMMAND
               value: >-
-                helm upgrade {{ .Release.Name }} {{ .Chart.IsRoot | ternary "docs/deploy/chart" "." }} -n {{ .Release.Namespace }}
+                helm upgrade {{ .Release.Name }} {{ .Chart.IsRoot | ternary "docs/deploy/chart" "." }} -n $(ZABRA_NAMESPACE)
                 --reuse-values --set {{ $prefix }}replicaCount= --set {{ $prefix }}replicas={replicas}
             - { name: ZABRA_MEMBER_ADDRESS, value: "{{ $name }}-{ordinal}.{{ $domain }}:2888:3888" }
             # The servers that a pod without data contacts. The list is the same for any number of replicas.
