@@ -3,7 +3,7 @@ import { readdir, rename, rm } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { hasCode } from "../../core/storage/fileSystem.ts";
 import { errorText } from "../../core/thrown.ts";
-import { groupHistories, type History, type RecordedBackup } from "../transfer/backupHistories.ts";
+import { groupHistories, hasData, type History, type RecordedBackup } from "../transfer/backupHistories.ts";
 import { matchesChecksum } from "../transfer/backupIntegrity.ts";
 import { isToCome, type NamedBackup } from "../transfer/backupNames.ts";
 
@@ -37,7 +37,7 @@ export function oldBackups<Backup extends NamedBackup>(
   isGood: (backup: Backup) => boolean,
 ): Backup[] {
   if (count === undefined && days === undefined) return [];
-  const times = likelyTimes(lastFirst, nowMs);
+  const times = skipTimeJump(likelyTimes(lastFirst, nowMs));
   let goodCount = 0;
   return lastFirst.filter((backup, index) => {
     const newerCount = isGood(backup) ? goodCount++ : index;
@@ -45,10 +45,34 @@ export function oldBackups<Backup extends NamedBackup>(
   });
 }
 
-/** Returns the oldest backup that a newer one replaces. The newest of a history may be all that is left. */
-export function oldestReplaced(lastFirst: readonly RecordedBackup[]): RecordedBackup | undefined {
-  const replaced = new Set(groupHistories(lastFirst, "certain").flatMap((history) => history.slice(1)));
-  return lastFirst.findLast((backup) => replaced.has(backup));
+/**
+ * Returns the backups that can be deleted without losing the last intact copy of a history. Corrupt and empty
+ * backups come first, then the oldest.
+ */
+export async function findExpendable(lastFirst: readonly RecordedBackup[]): Promise<RecordedBackup[]> {
+  const usable = new Set<RecordedBackup>();
+  for (const backup of lastFirst)
+    if (!backup.record.isEmpty && (await matchesChecksum(backup.folder, backup.record))) usable.add(backup);
+  const retained = groupHistories(lastFirst).flatMap((history) => {
+    const intact = history.filter((backup) => usable.has(backup));
+    return [intact.at(0) ?? history[0], intact.find(({ record }) => record.isExact)];
+  });
+  return lastFirst
+    .filter((backup) => !retained.includes(backup))
+    .toReversed()
+    .toSorted((one, other) => Number(usable.has(one)) - Number(usable.has(other)));
+}
+
+/**
+ * Shortens the longest interval between two backups to the second longest if it is more than twice as long.
+ * A clock that jumps forward, or a pause of the schedule, then does not age the earlier backups.
+ */
+function skipTimeJump(times: readonly number[]): readonly number[] {
+  const intervals = times.slice(1).map((timeMs, index) => times[index] - timeMs);
+  const [longest = 0, second = 0] = intervals.toSorted((one, other) => other - one);
+  if (longest <= 2 * second) return times;
+  const jump = intervals.indexOf(longest);
+  return times.map((timeMs, index) => (index > jump ? timeMs + longest - second : timeMs));
 }
 
 /**
@@ -65,17 +89,15 @@ function likelyTimes(lastFirst: readonly NamedBackup[], nowMs: number): number[]
     .toReversed();
 }
 
-/** Deletes the backups of one history in the directory `parent` that no rule keeps. */
-export async function removeOld(
-  parent: string,
-  history: History,
-  retention: Retention,
-  nowMs: number,
-): Promise<Removal> {
-  // Somebody may have stopped a removal.
+/** Completes deletions that were interrupted. */
+export async function finishRemovals(parent: string): Promise<void> {
   for (const name of await readdir(parent))
     if (name.startsWith(leavingPrefix))
       await rm(join(parent, name), { recursive: true, force: true }).catch(() => undefined);
+}
+
+/** Deletes the backups of one history that no rule keeps. */
+export async function removeOld(history: History, retention: Retention, nowMs: number): Promise<Removal> {
   const good = await findGoodBackups(history, retention.count ?? 1);
   const removed: string[] = [];
   const failed: string[] = [];
@@ -90,10 +112,11 @@ export async function removeOld(
   return { removed, failed };
 }
 
-/** Returns the newest `count` backups that matched their digest and are unchanged. */
+/** Returns the newest `count` backups that matched their digest, are unchanged and are not empty. */
 async function findGoodBackups(history: History, count: number): Promise<Set<RecordedBackup>> {
   const good = new Set<RecordedBackup>();
-  for (const backup of history) {
+  const candidates = hasData(history) ? history.filter(({ record }) => !record.isEmpty) : history;
+  for (const backup of candidates) {
     if (good.size === count) break;
     if (backup.record.isExact && (await matchesChecksum(backup.folder, backup.record))) good.add(backup);
   }

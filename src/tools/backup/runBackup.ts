@@ -13,7 +13,7 @@ import { backupTime, clockFault } from "../transfer/backupNames.ts";
 import { findObserverDirectory, findStaleReason, notesName } from "../transfer/observerDirectory.ts";
 import { countText, withProgress } from "../transfer/progressLine.ts";
 import { readToolWords, stopSignal } from "../transfer/toolWords.ts";
-import { deleteHistory, printBackups } from "./manageBackups.ts";
+import { deleteBackup, deleteHistory, formatDeleteCommand, printBackups } from "./manageBackups.ts";
 import { removeOld, type Retention } from "./removeOld.ts";
 import { megabytes, takeBackup, type Backup, type BackupForm } from "./takeBackup.ts";
 
@@ -33,6 +33,9 @@ path. Nothing is left of a backup that fails.
   --list                  take no backup; list the backups in <folder> by history
   --delete-history <backup>
                           take no backup; delete all backups of the history that <backup> belongs to
+  --delete-backup <backup>
+                          take no backup; delete one backup
+  --force                 delete even the last good backup of a history that was not restored
 
 A new history begins when an ensemble loses its data or is rolled back, or when clients delete every persistent
 znode. --keep and --keep-days never delete the backups of another history, and --delete-history never deletes
@@ -55,6 +58,8 @@ const options = {
   quiet: { type: "boolean", short: "q", default: false },
   list: { type: "boolean", default: false },
   "delete-history": { type: "string" },
+  "delete-backup": { type: "string" },
+  force: { type: "boolean", default: false },
   help: { type: "boolean", short: "h", default: false },
 } as const;
 
@@ -68,9 +73,10 @@ export async function runBackup(words: readonly string[]): Promise<ExitCode> {
   const [parent] = positionals;
   if (parent === undefined)
     throw new ZabraError("name a folder for the backups, as in zabra backup /backups");
-  const { from, logs, gzip, every, list, "delete-history": obsolete } = values;
-  if (list || obsolete !== undefined) {
-    if (obsolete !== undefined) await deleteHistory(parent, obsolete);
+  const { from, logs, gzip, every, list, force, "delete-history": history, "delete-backup": single } = values;
+  if (list || history !== undefined || single !== undefined) {
+    if (single !== undefined) await deleteBackup(parent, single, force);
+    if (history !== undefined) await deleteHistory(parent, history, force);
     if (list) await printBackups(parent);
     return ExitCode.EXECUTION_FINISHED;
   }
@@ -78,7 +84,8 @@ export async function runBackup(words: readonly string[]): Promise<ExitCode> {
     count: countOf("--keep", values.keep),
     days: countOf("--keep-days", values["keep-days"]),
   };
-  const task = { backup: { parent, from, logs, gzip, form }, retention, isQuiet: values.quiet };
+  const hasRetention = retention.count !== undefined || retention.days !== undefined;
+  const task = { backup: { parent, from, logs, gzip, form, hasRetention }, retention, isQuiet: values.quiet };
   const signal = stopSignal();
   const everyMs = every === undefined ? null : durationOf(every);
   if (everyMs === null) {
@@ -158,7 +165,7 @@ async function cleanUp(taken: Backup, { backup, retention, isQuiet }: Task, note
   const all = [{ folder, timeMs, number: record.number, record }, ...older.backups];
   const fault = clockFault(all, wallMs());
   if (fault !== null) say(`${fault}. Backups count in the order in which they were made`);
-  const [current, ...others] = groupHistories(all, "certain");
+  const [current, ...others] = groupHistories(all);
   // The first backup after a data loss needs attention, even with --quiet.
   const report = current.length === 1 ? say : note;
   if (others.length > 0) {
@@ -166,8 +173,9 @@ async function cleanUp(taken: Backup, { backup, retention, isQuiet }: Task, note
     const more = earlier.length === 0 ? "" : ` Older histories that are also kept: ${earlier.length}.`;
     report(
       `kept ${newest.folder}${rest.length === 0 ? "" : ` and ${rest.length} more`}: of another ensemble, or from before ` +
-        `a data loss, a rollback or the deletion of all znodes.${more} When you no longer need that history, ` +
-        `run: ${formatDeleteCommand(parent, newest.folder)}`,
+        `a data loss, a rollback or the deletion of all znodes.${more} That backup has ` +
+        `${countText(newest.record.nodeCount)} znodes, and the new one has ${countText(record.nodeCount)}. ` +
+        "To restore that history, or to delete it afterward, see Disaster recovery in the manual",
     );
   }
   if (retention.count === undefined && retention.days === undefined) return;
@@ -177,7 +185,7 @@ async function cleanUp(taken: Backup, { backup, retention, isQuiet }: Task, note
     );
   const { removed, failed } = await withProgress(
     "removing old backups",
-    () => removeOld(parent, current, retention, wallMs()),
+    () => removeOld(current, retention, wallMs()),
     isQuiet,
   );
   for (const old of removed) note(`removed ${old}`);
@@ -185,13 +193,6 @@ async function cleanUp(taken: Backup, { backup, retention, isQuiet }: Task, note
     throw new ZabraError(`the backup is taken, and old ones cannot be removed: ${failed.join("; ")}`, "", {
       code: "FAILED",
     });
-}
-
-/** The chart's backup job sets the variable to a `kubectl` command, in which `{}` stands for the backup. */
-function formatDeleteCommand(parent: string, folder: string): string {
-  const template = process.env["ZABRA_DELETE_HISTORY_COMMAND"];
-  if (template !== undefined) return template.split("{}").join(shellWord(folder));
-  return `zabra backup ${shellWord(parent)} --delete-history ${shellWord(folder)}`;
 }
 
 function countOf(option: string, text: string | undefined): number | undefined {

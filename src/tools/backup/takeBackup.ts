@@ -22,9 +22,10 @@ import { findObserverDirectory } from "../transfer/observerDirectory.ts";
 import { sayProgress } from "../transfer/progressLine.ts";
 import type { StoredState } from "../transfer/storedState.ts";
 import { copyFolder } from "./copyFolder.ts";
-import { oldestReplaced } from "./removeOld.ts";
+import { formatDeleteCommand } from "./manageBackups.ts";
+import { findExpendable, finishRemovals } from "./removeOld.ts";
 import { syncFile } from "../transfer/syncFile.ts";
-import { beginFolder, removeUnfinished } from "./unfinished.ts";
+import { beginFolder, lockParent, removeUnfinished } from "./unfinished.ts";
 
 export interface BackupForm {
   /** The folder that gets a folder for each backup. */
@@ -36,6 +37,8 @@ export interface BackupForm {
   /** Whether plain snapshots are compressed. */
   readonly gzip: boolean;
   readonly form: ConnectionForm;
+  /** Whether old backups are deleted afterward. */
+  readonly hasRetention?: boolean;
 }
 
 export interface Backup {
@@ -74,10 +77,13 @@ export async function takeBackup(
   const { parent, from, logs } = backup;
   if (isAdminAddress(from)) refuseLogs(from, logs);
   await openFolder(parent, !isAdminAddress(from) && findObserverDirectory(from) !== null);
+  await finishRemovals(parent);
   const own = await beginFolder(parent);
   const folder = own.path;
+  let unlock: (() => void) | undefined;
   try {
     for (const fault of await removeUnfinished(parent, folder)) warn(fault);
+    unlock = await lockParent(parent, signal);
     // This comes first, so that only one tree is in memory at a time. A stored record is only a cache.
     const older = await readCatalog(await listBackups(parent), (old, record) =>
       writeRecord(old, record).catch(() => undefined),
@@ -89,8 +95,9 @@ export async function takeBackup(
       : await fromFolder(backup, data, signal);
     signal.throwIfAborted();
     const number = 1 + ((await listBackups(parent)).at(0)?.number ?? 0);
+    const rejectsStale = backup.hasRetention === true && !isAdminAddress(from);
     const record = await createRecord(
-      { state, sureZxid, data, number, name: basename(folder) },
+      { state, sureZxid, data, number, name: basename(folder), rejectsStale },
       older.backups,
     );
     await writeRecord(folder, record);
@@ -107,14 +114,18 @@ export async function takeBackup(
       );
     throw error;
   } finally {
+    unlock?.();
     own.release();
   }
 }
 
 /** Names a backup that can go. */
 async function oldestIn(parent: string): Promise<string> {
-  const oldest = oldestReplaced((await readCatalog(await listBackups(parent).catch(() => []))).backups);
-  return oldest === undefined ? "" : `, or delete an old backup: rm -r ${shellWord(oldest.folder)}`;
+  const { backups } = await readCatalog(await listBackups(parent).catch(() => []));
+  const oldest = (await findExpendable(backups)).at(0);
+  return oldest === undefined
+    ? ""
+    : `, or delete an old backup: ${formatDeleteCommand(parent, oldest.folder)}`;
 }
 
 /**

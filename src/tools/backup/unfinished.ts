@@ -4,6 +4,7 @@ import { hostname } from "node:os";
 import { join } from "node:path";
 import { hasCode } from "../../core/storage/fileSystem.ts";
 import { errorText } from "../../core/thrown.ts";
+import { delay, steadyMs } from "../../node/realTime.ts";
 import { lockDescriptor, openLocked } from "../../shell/disk/flock.ts";
 
 const prefix = ".unfinished-";
@@ -30,6 +31,25 @@ export async function beginFolder(parent: string): Promise<UnfinishedFolder> {
     release();
     await rm(path, { recursive: true, force: true });
   }
+}
+
+/** A backup that hangs must not block the others for longer. */
+const lockWaitMsMax = 60_000;
+
+/**
+ * Waits for other backups into `parent`, because overlapping backups cannot be compared with each other.
+ * Resolves with a function that releases the lock.
+ */
+export async function lockParent(parent: string, signal: AbortSignal): Promise<() => void> {
+  const untilMs = steadyMs() + lockWaitMsMax;
+  let lock = await lockFolder(parent);
+  while (lock === "taken" && steadyMs() < untilMs) {
+    await delay(100, undefined, { signal });
+    lock = await lockFolder(parent);
+  }
+  return () => {
+    if (typeof lock === "number") closeSync(lock);
+  };
 }
 
 /** Locks a folder until its process ends. Null where the system has no locks for that. */

@@ -1,9 +1,11 @@
 import { createHash } from "node:crypto";
+import { existsSync } from "node:fs";
 import { basename } from "node:path";
 import { formatHex } from "../../../protocol/longs.ts";
 import { errorText } from "../../core/thrown.ts";
+import { ZabraError } from "../../core/zabraError.ts";
 import { shellWord } from "../../shell/shellWord.ts";
-import { hasLostFiles, loadBackup } from "./backupIntegrity.ts";
+import { hasLostFiles, loadBackup, matchesChecksum } from "./backupIntegrity.ts";
 import type { NamedBackup } from "./backupNames.ts";
 import { hashFiles, measureFiles, type BackupRecord } from "./backupRecord.ts";
 import { findEvidence, isEmptyTree, takeFingerprint } from "./fingerprint.ts";
@@ -23,26 +25,14 @@ export interface Catalog {
   readonly unreadable: readonly { readonly folder: string; readonly reason: string }[];
 }
 
-/**
- * Groups backups into histories. The history of the newest backup comes first.
- *
- * @param certainty `probable` also links backups without a persistent znode in common. That is not enough to
- *   delete a backup.
- */
-export function groupHistories(
-  lastFirst: readonly RecordedBackup[],
-  certainty: "certain" | "probable",
-): History[] {
+/** Groups backups into histories. The history of the newest backup comes first. */
+export function groupHistories(lastFirst: readonly RecordedBackup[]): History[] {
   const groups: { ids: Set<string>; backups: RecordedBackup[] }[] = [];
   for (const backup of lastFirst) {
-    const { history, continues, probablyContinues } = backup.record;
+    const { history, continues } = backup.record;
     let group = groups.find(({ ids }) => ids.has(history));
     if (group === undefined) {
-      // Only the newest backup's list counts: a backup inherits it unless it merely follows an empty tree.
-      group = {
-        ids: new Set([history, ...(certainty === "probable" ? probablyContinues : [])]),
-        backups: [],
-      };
+      group = { ids: new Set([history]), backups: [] };
       groups.push(group);
     }
     group.backups.push(backup);
@@ -51,8 +41,12 @@ export function groupHistories(
   return groups.map(({ backups }) => backups);
 }
 
-function hasData(history: History): boolean {
+export function hasData(history: History): boolean {
   return history.some(({ record }) => !record.isEmpty);
+}
+
+function createId(seed: readonly (string | number | bigint | undefined)[]): string {
+  return createHash("sha256").update(seed.join(" ")).digest("hex").slice(0, 16);
 }
 
 /** A loaded backup that needs a record. */
@@ -65,11 +59,13 @@ export interface LoadedBackup {
   readonly number: number;
   /** Makes the ID of a new history unique. */
   readonly name: string;
+  /** Whether to reject a state that has already begun a history. */
+  readonly rejectsStale?: boolean;
 }
 
 /** Creates the record of a backup, and finds out which of the histories of the older backups it continues. */
 export async function createRecord(
-  { state, sureZxid, data, number, name }: LoadedBackup,
+  { state, sureZxid, data, number, name, rejectsStale = false }: LoadedBackup,
   older: readonly RecordedBackup[],
 ): Promise<BackupRecord> {
   const fingerprint = takeFingerprint(state, sureZxid);
@@ -78,8 +74,7 @@ export async function createRecord(
   const current = { ...state, zxid: sureZxid > state.zxid ? sureZxid : state.zxid };
   let history: string | undefined;
   const continues: string[] = [];
-  const probable: string[] = [];
-  for (const group of groupHistories(older, "certain")) {
+  for (const group of groupHistories(older)) {
     const [newest] = group;
     const ids = group.map(({ record }) => record.history);
     const evidence = await findEvidence(newest.record, current, data);
@@ -88,25 +83,29 @@ export async function createRecord(
     if (evidence === "lastWrite" || (evidence === "shared" && history === undefined)) {
       if (hasData(group)) history ??= newest.record.history;
       continues.push(...ids);
-      probable.push(...newest.record.probablyContinues);
-    } else if (evidence === "replaced" && newest === older[0])
-      probable.push(...ids, ...newest.record.probablyContinues);
+    }
     // A history without data has nothing to lose. Usually it is the beginning of this one.
     if (!hasData(group)) continues.push(...ids);
   }
   // Empty backups in a row share an ID, which keeps `continues` short.
   if (isEmpty) history ??= continues.at(0);
-  // The ID must be reproducible, because the record of an earlier release's backup may not be writable.
-  const seed = [name, number, sureZxid, fingerprint.marks.at(0)?.ctimeMs].join(" ");
-  history ??= createHash("sha256").update(seed).digest("hex").slice(0, 16);
   const existing = new Set(older.map(({ record }) => record.history));
-  const keepExisting = (ids: string[]): string[] =>
-    [...new Set(ids)].filter((id) => id !== history && existing.has(id));
+  if (history === undefined && rejectsStale && !isEmpty && hasData(older)) {
+    // A stale source would begin another history after each backup of a current source, and fill the volume.
+    history = createId([sureZxid, ...fingerprint.marks.flatMap(({ mzxid, mtimeMs }) => [mzxid, mtimeMs])]);
+    if (existing.has(history))
+      throw new ZabraError(
+        `the data directory is stale: it is still at ${formatHex(sureZxid)}, and newer backups have later writes, so no backup was taken or deleted`,
+        "start its server or back up another member, or omit --keep and --keep-days to copy the data as it is",
+        { code: "FAILED" },
+      );
+  }
+  // The ID must be reproducible, because the record of an earlier release's backup may not be writable.
+  history ??= createId([name, number, sureZxid, fingerprint.marks.at(0)?.ctimeMs]);
   return {
     number,
     history,
-    continues: keepExisting(continues),
-    probablyContinues: keepExisting(probable),
+    continues: [...new Set(continues)].filter((id) => id !== history && existing.has(id)),
     nodeCount: state.tree.nodeCount,
     isEmpty,
     isExact: state.isExact,
@@ -139,7 +138,8 @@ export async function readCatalog(
           backups,
         );
       } catch (error) {
-        unreadable.unshift({ folder, reason: errorText(error) });
+        // A concurrent run may have deleted the backup.
+        if (existsSync(folder)) unreadable.unshift({ folder, reason: errorText(error) });
         continue;
       }
       await onCreated?.(folder, record);
@@ -156,7 +156,9 @@ export async function describeBackup(
 ): Promise<string> {
   const { zxid, nodeCount, isEmpty, isExact } = record;
   const time = new Date(timeMs).toISOString().replace(".000", "");
-  const lost = (await hasLostFiles(folder, record)) ? ", INCOMPLETE" : "";
-  const notes = `${lost}${isEmpty ? ", EMPTY" : ""}${isExact ? "" : ", digest mismatch"}`;
+  let fault = "";
+  if (await hasLostFiles(folder, record)) fault = ", INCOMPLETE";
+  else if (!(await matchesChecksum(folder, record))) fault = ", CORRUPT";
+  const notes = `${fault}${isEmpty ? ", EMPTY" : ""}${isExact ? "" : ", digest mismatch"}`;
   return `${shellWord(folder)}${options}  taken ${time}, zxid ${formatHex(zxid)}, ${countText(nodeCount)} znodes${notes}`;
 }

@@ -16,8 +16,6 @@ export interface BackupRecord extends Fingerprint {
   readonly history: string;
   /** The IDs of other histories that the backup continues. */
   readonly continues: readonly string[];
-  /** The IDs of histories that it follows without a persistent znode in common. Retention ignores these. */
-  readonly probablyContinues: readonly string[];
   readonly nodeCount: number;
   /** Whether it has no persistent znode that a client created. */
   readonly isEmpty: boolean;
@@ -97,7 +95,6 @@ function parseRecord(fields: Record<string, unknown>, number: number): BackupRec
     number,
     history,
     continues: parseList(fields["continues"]).map(String),
-    probablyContinues: parseList(fields["probablyContinues"]).map(String),
     nodeCount: parseInteger(fields["nodeCount"]),
     isEmpty: fields["isEmpty"] === true,
     isExact: fields["isExact"] === true,
@@ -107,7 +104,6 @@ function parseRecord(fields: Record<string, unknown>, number: number): BackupRec
     root: parseMark(fields["root"]),
     marks: parseList(fields["marks"]).map(parseMark),
     completeAfter: parseLong(fields["completeAfter"]),
-    sessions: parseList(fields["sessions"]).map(parseLong),
   };
 }
 

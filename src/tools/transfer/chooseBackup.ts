@@ -52,7 +52,7 @@ async function rejectAmbiguity(
   events: LoadEvents,
 ): Promise<void> {
   const { backups, unreadable } = await readCatalog(all);
-  const histories = groupHistories(backups, "probable");
+  const histories = groupHistories(backups);
   if (histories.length <= 1 && unreadable.length === 0) return;
   for (const { folder, reason } of unreadable) events.warn(`${folder} is unreadable: ${reason}`);
   if (histories.length === 0) return;

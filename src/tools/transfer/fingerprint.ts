@@ -1,4 +1,4 @@
-import { counterOf, epochOf } from "../../../protocol/longs.ts";
+import { counterOf } from "../../../protocol/longs.ts";
 import { isCount, isOwn, quotaRoot } from "../../core/changes/ownPaths.ts";
 import { childrenOf, pathsAbove } from "../../core/changes/znodeWalk.ts";
 import { recordZxid } from "../../core/storage/zxidOrder.ts";
@@ -30,7 +30,6 @@ export interface Fingerprint {
   readonly marks: readonly Mark[];
   /** Every znode that changed after this zxid is in `marks`. */
   readonly completeAfter: bigint;
-  readonly sessions: readonly bigint[];
 }
 
 /**
@@ -39,18 +38,15 @@ export interface Fingerprint {
  *
  * - `lastWrite`: as `shared`, and the state or its log contains the last change of the earlier state.
  * - `shared`: both have a persistent znode with the same czxid and ctime.
- * - `replaced`: clients deleted all earlier znodes, as a common session, a logged transaction or the root's
- *   child counter shows. The earlier backup is then the last copy of its data.
  */
-export type Evidence = "lastWrite" | "shared" | "replaced" | "none";
+export type Evidence = "lastWrite" | "shared" | "none";
 
 const topLevelMax = 180;
 const oldestMax = 20;
 const recentMax = 100;
-const sessionsMax = 20;
 
 /** Yields the znodes that clients have created, parents first. */
-function* clientZnodes(tree: Tree): Generator<[path: string, ref: NodeRef], undefined> {
+export function* clientZnodes(tree: Tree): Generator<[path: string, ref: NodeRef], undefined> {
   const pending = ["/"];
   for (let path = pending.pop(); path !== undefined; path = pending.pop()) {
     const ref = tree.find(path);
@@ -89,7 +85,7 @@ function lastChange({ mzxid, pzxid }: Pick<Mark, "mzxid" | "pzxid">): bigint {
   return mzxid > pzxid ? mzxid : pzxid;
 }
 
-export function takeFingerprint({ tree, sessions }: StoredState, zxid: bigint): Fingerprint {
+export function takeFingerprint({ tree }: StoredState, zxid: bigint): Fingerprint {
   const topLevel = childPaths(tree, "/").filter(
     (path) => path !== "/zookeeper" && tree.ownerKind(tree.find(path)) !== "normal",
   );
@@ -116,7 +112,6 @@ export function takeFingerprint({ tree, sessions }: StoredState, zxid: bigint): 
     root: readMark(tree, "/"),
     marks: [...paths].map((path) => readMark(tree, path)),
     completeAfter,
-    sessions: [...sessions.keys()].slice(0, sessionsMax),
   };
 }
 
@@ -152,17 +147,10 @@ export async function findEvidence(
   const isPersistent = ({ path }: Mark): boolean =>
     tree.ownerKind(tree.find(path)) !== "normal" &&
     (!path.startsWith(`${quotaRoot}/`) || survivors.length === marks.length);
-  if (survivors.some(isPersistent)) {
-    // A deletion leaves no timestamp, so nothing proves that the state contains it.
-    const endsWithWrite = [root, ...marks].every((mark) => lastChange(mark) <= (lastWrite?.mzxid ?? 0n));
-    return hasLastWrite && endsWithWrite ? "lastWrite" : "shared";
-  }
-  const isRelated =
-    hasLastWrite ||
-    survivors.length > 0 ||
-    earlier.sessions.some((id) => state.sessions.has(id)) ||
-    (epochOf(state.zxid) === epochOf(zxid) && countMissingChildren(root, tree) === 0);
-  return isRelated ? "replaced" : "none";
+  if (!survivors.some(isPersistent)) return "none";
+  // A deletion leaves no timestamp, so nothing proves that the state contains it.
+  const endsWithWrite = [root, ...marks].every((mark) => lastChange(mark) <= (lastWrite?.mzxid ?? 0n));
+  return hasLastWrite && endsWithWrite ? "lastWrite" : "shared";
 }
 
 /** Whether transactions after `zxid` can have turned a sampled znode into what the tree has at its path. */

@@ -111,7 +111,8 @@ async function loadUntil(
   const recoveryEvents = {
     warn(message: string, about?: StartWarning) {
       if (about?.code === "MISSING_DATA") events.doubt(message);
-      else events.warn(message);
+      // A backup usually has only one snapshot.
+      else events.warn(message.replace(", the one before it is tried", ""));
     },
     progress(message: string, loading = snapshot) {
       snapshot = loading;

@@ -206,7 +206,8 @@ describe("zabra backup and zabra restore", function () {
       const args = ["--from", join(folder, "anew"), "--keep", "1", "--quiet"];
       expect((await runTool("backup", backups, ...args)).stderr)
         .to.include(`kept ${before}: of another ensemble`)
-        .and.include("--delete-history");
+        .and.include("To restore that history")
+        .and.not.include("--delete-history");
       expect(await runTool("backup", backups, ...args)).to.deep.equal({ code: 0, stdout: "", stderr: "" });
     } finally {
       await anew.stop();
@@ -216,22 +217,23 @@ describe("zabra backup and zabra restore", function () {
     expect(code).to.equal(1);
     expect(stderr).to.include("has backups of 2 histories");
     expect(stderr).to.match(new RegExp(`${basename(before)}'?  taken \\S+Z, zxid 0x2, \\d znodes\n`));
-    const deleted = await runTool("backup", backups, "--delete-history", before, "--list");
+    const deleted = await runTool("backup", backups, "--delete-history", before, "--force", "--list");
     expect(deleted.stdout, deleted.stderr).to.include("History 1 of 1").and.not.include(before);
     const last = await runTool("backup", backups, "--delete-history", readdirSync(backups)[0]);
     expect([last.code, readdirSync(backups).length]).to.deep.equal([1, 1]);
   });
 
-  it("report all other histories in one line, with the delete command of the environment", async () => {
+  it("report all other histories in one line, and use the delete command of the environment", async () => {
     const args = [...programWords, "backup", backups, "--from", join(folder, "data"), "--keep", "1", "-q"];
-    const env = { ZABRA_DELETE_HISTORY_COMMAND: "delete-job {}" };
+    const env = { ZABRA_DELETE_BACKUP_COMMAND: "delete-job {}" };
+    mkdirSync(join(backups, "2020-01-01T00-00-00Z"), { recursive: true });
     let stderr = "";
     for (const path of ["/one", "/two", "/three"]) {
       await zk.create(path);
       ({ stderr } = await promisify(execFile)(process.execPath, args, { env }));
       await zk.delete(path);
     }
-    expect(stderr).to.match(/^kept .* also kept: 1\..* run: delete-job .*Z'?\n$/);
+    expect(stderr).to.match(/^kept .* also kept: 1\..*\nkept .* unreadable.* run: delete-job .*Z'?\n$/);
   });
 
   it("reject an empty source unless --force is given", async () => {

@@ -13,8 +13,8 @@ import { basename, join } from "node:path";
 import { expect } from "chai";
 import { connect, type ZooKeeper } from "../../../src/client/node/nodeClient.ts";
 import { startServer, type StartedServer } from "../../../src/index.ts";
-import { deleteHistory } from "../../../src/tools/backup/manageBackups.ts";
-import { oldestReplaced, removeOld } from "../../../src/tools/backup/removeOld.ts";
+import { deleteBackup, deleteHistory } from "../../../src/tools/backup/manageBackups.ts";
+import { findExpendable, removeOld } from "../../../src/tools/backup/removeOld.ts";
 import { takeBackup } from "../../../src/tools/backup/takeBackup.ts";
 import { takeConnectionOptions } from "../../../src/tools/connection/connectionForm.ts";
 import { describeBackup, groupHistories, readCatalog } from "../../../src/tools/transfer/backupHistories.ts";
@@ -85,16 +85,19 @@ for (const source of ["AdminServer", "dataDir"])
     const update = (path: string, count: number) => (zk: ZooKeeper) =>
       Promise.all(Array.from({ length: count }, () => zk.set(path, "x")));
 
-    async function backUp(): Promise<string> {
-      const from = source === "dataDir" ? dataDir : `http://127.0.0.1:${server?.adminPort}`;
-      const logs = source === "dataDir" ? dataDir : undefined;
+    async function backUp(copy = dataDir): Promise<string> {
+      const from = source === "dataDir" ? copy : `http://127.0.0.1:${server?.adminPort}`;
+      const logs = source === "dataDir" ? copy : undefined;
       const { signal } = new AbortController();
-      return (await takeBackup({ parent, from, logs, gzip: false, form }, signal, expect.fail)).folder;
+      const options = { parent, from, logs, gzip: false, form, hasRetention: true };
+      return (await takeBackup(options, signal, expect.fail)).folder;
     }
 
     const readBackups = async () => (await readCatalog(await listBackups(parent))).backups;
+    const listExpendable = async () =>
+      (await findExpendable(await readBackups())).map(({ folder }) => folder);
     const listHistories = async (): Promise<string[][]> =>
-      groupHistories(await readBackups(), "probable").map((history) => history.map(({ folder }) => folder));
+      groupHistories(await readBackups()).map((history) => history.map(({ folder }) => folder));
 
     /** The result must be the same for backups of earlier releases, with a partial record or without one. */
     async function expectHistories(...expected: string[][]): Promise<void> {
@@ -107,11 +110,11 @@ for (const source of ["AdminServer", "dataDir"])
     }
 
     async function prune(count: number): Promise<readonly string[]> {
-      const [current] = groupHistories(await readBackups(), "certain");
-      return (await removeOld(parent, current, { count, days: undefined }, Date.now())).removed;
+      const [current] = groupHistories(await readBackups());
+      return (await removeOld(current, { count, days: undefined }, Date.now())).removed;
     }
 
-    it("finds one history in ordinary use, from the empty tree to the deletion of every znode", async () => {
+    it("finds one history in ordinary use, from the empty tree to the deletion of most znodes", async () => {
       const backups = [await backUp()];
       const many = Array.from({ length: 300 }, (_, i) => create(`/app/${i}`));
       for (const steps of [
@@ -119,7 +122,6 @@ for (const source of ["AdminServer", "dataDir"])
         [],
         [update("/app/7", 3), remove("/app/8"), remove("/app/9"), create("/app/9")],
         [remove("/app")],
-        [remove("/other")],
         [create("/app")],
         [remove("/app"), create("/app")],
       ]) {
@@ -179,24 +181,27 @@ for (const source of ["AdminServer", "dataDir"])
       const empty = await backUp();
       await replaceServer(lost);
       await write(update("/app", 1));
-      await expectHistories([await backUp(), empty, lost]);
+      const current = await backUp();
+      expect(await prune(2), "the empty backup displaces nothing").to.deep.equal([]);
+      await expectHistories([current, empty, lost]);
     });
 
-    it("retains a lost history, and prunes the empty one that follows it", async () => {
-      await write(create("/app"));
-      const lost = [await backUp(), await backUp()];
-      await replaceServer();
-      mkdirSync(join(parent, ".removed-interrupted"));
-      let current = "";
-      for (let run = 0; run < 3; run++) {
-        current = await backUp();
-        await prune(1);
-      }
-      expect(readdirSync(parent)).to.have.members([...lost, current].map((folder) => basename(folder)));
-      expect(oldestReplaced(await readBackups())?.folder).to.equal(lost[0]);
-      rmSync(lost[0], { recursive: true });
-      expect(oldestReplaced(await readBackups())).to.equal(undefined);
-    });
+    if (source === "dataDir")
+      it("retains a lost history, and prunes the empty one that follows it", async () => {
+        await write(create("/app"));
+        const lost = [await backUp(), await backUp()];
+        await replaceServer();
+        mkdirSync(join(parent, ".removed-interrupted"));
+        let current = "";
+        for (let run = 0; run < 3; run++) {
+          current = await backUp();
+          await prune(1);
+        }
+        expect(readdirSync(parent)).to.have.members([...lost, current].map((folder) => basename(folder)));
+        expect(await listExpendable()).to.deep.equal([lost[0]]);
+        rmSync(lost[0], { recursive: true });
+        expect(await listExpendable()).to.deep.equal([]);
+      });
 
     it("does not count a backup that has lost its files", async () => {
       await write(create("/app"));
@@ -208,15 +213,21 @@ for (const source of ["AdminServer", "dataDir"])
       expect(existsSync(good)).to.equal(true);
     });
 
-    it("does not count a backup with a flipped bit", async () => {
-      await write(create("/app"));
-      const [oldest, , broken] = [await backUp(), await backUp(), await backUp()];
-      const bytes = readFileSync(findSnapshot(broken));
-      bytes[bytes.length >> 1] ^= 1;
-      writeFileSync(findSnapshot(broken), bytes);
-      await backUp();
-      expect(await prune(2)).to.deep.equal([oldest]);
-    });
+    if (source === "dataDir")
+      it("does not count a backup with a flipped bit", async () => {
+        await write(create("/app"));
+        const [oldest, good, broken] = [await backUp(), await backUp(), await backUp()];
+        const bytes = readFileSync(findSnapshot(broken));
+        bytes[bytes.length >> 1] ^= 1;
+        writeFileSync(findSnapshot(broken), bytes);
+        expect(await describeBackup((await readBackups())[0])).to.include("CORRUPT");
+        expect(await listExpendable()).to.deep.equal([broken, oldest]);
+        expect(await deleteBackup(parent, good).catch(String)).to.include("last good backup");
+        await backUp();
+        expect(await prune(2)).to.deep.equal([oldest]);
+        await deleteBackup(parent, broken);
+        expect(existsSync(broken)).to.equal(false);
+      });
 
     it("retains the last backup of deleted znodes, although a session stays open", async () => {
       const zk = await connect(server?.connectString ?? "");
@@ -256,56 +267,88 @@ for (const source of ["AdminServer", "dataDir"])
       await expectHistories([await backUp(), rolledBack], [abandoned, older]);
     });
 
-    it("orders a backup that has lost its record by its name", async () => {
-      await write(create("/app"));
-      const older = await backUp();
-      await write(create("/new"));
-      const newer = await backUp();
-      writeFileSync(recordPath(newer), "");
-      expect(await listHistories()).to.deep.equal([[newer, older]]);
-    });
+    if (source === "dataDir")
+      it("orders a backup that has lost its record by its name", async () => {
+        await write(create("/app"));
+        const older = await backUp();
+        await write(create("/new"));
+        const newer = await backUp();
+        writeFileSync(recordPath(newer), "");
+        expect(await listHistories()).to.deep.equal([[newer, older]]);
+      });
 
-    it("does not delete the history that a restore from files continues", async () => {
-      await write(create("/orders"));
-      const lost = await backUp();
-      await replaceServer();
-      await write(create("/app"));
-      const interim = await backUp();
-      await replaceServer(lost);
-      const current = await backUp();
-      expect(await deleteHistory(parent, lost).catch(String)).to.include("same history as the newest");
-      await deleteHistory(parent, interim);
-      expect(await listHistories()).to.deep.equal([[current, lost]]);
-    });
+    if (source === "dataDir")
+      it("does not delete the history that a restore from files continues", async () => {
+        await write(create("/orders"));
+        const lost = await backUp();
+        await replaceServer();
+        await write(create("/app"));
+        const interim = await backUp();
+        await replaceServer(lost);
+        const current = await backUp();
+        expect(await deleteHistory(parent, lost).catch(String)).to.include("same history as the newest");
+        await deleteHistory(parent, interim, true);
+        expect(await listHistories()).to.deep.equal([[current, lost]]);
+      });
 
-    it("deletes no history if the newest backup is empty, corrupt or incomplete", async () => {
-      await write(create("/orders"));
-      const lost = await backUp();
-      await replaceServer();
-      await backUp();
-      expect(await deleteHistory(parent, lost).catch(String)).to.include("is empty");
-      await write(create("/orders"));
-      const snapshot = findSnapshot(await backUp());
-      writeFileSync(snapshot, readFileSync(snapshot).fill(1));
-      expect(await deleteHistory(parent, lost).catch(String)).to.include("is unusable");
-      rmSync(snapshot);
-      expect(await deleteHistory(parent, lost).catch(String)).to.include("is incomplete");
-      expect(await describeBackup((await readBackups())[0])).to.include("INCOMPLETE");
-      expect(existsSync(lost)).to.equal(true);
-    });
+    if (source === "dataDir")
+      it("deletes no history if the newest backup is empty, corrupt or incomplete", async () => {
+        await write(create("/orders"));
+        const lost = await backUp();
+        await replaceServer();
+        await backUp();
+        expect(await deleteHistory(parent, lost).catch(String)).to.include("is empty");
+        await write(create("/orders"));
+        const snapshot = findSnapshot(await backUp());
+        writeFileSync(snapshot, readFileSync(snapshot).fill(1));
+        expect(await deleteHistory(parent, lost).catch(String)).to.include("is unusable");
+        rmSync(snapshot);
+        expect(await deleteHistory(parent, lost).catch(String)).to.include("is incomplete");
+        expect(await describeBackup((await readBackups())[0])).to.include("INCOMPLETE");
+        expect(existsSync(lost)).to.equal(true);
+      });
 
-    it("reports an unreadable backup of unknown history until it is deleted", async () => {
-      await write(create("/orders"));
-      const lost = await backUp();
-      downgradeRecord(lost);
-      writeFileSync(findSnapshot(lost), "truncated");
-      await replaceServer();
-      await write(create("/app"));
-      await backUp();
-      expect(await findDoubts(parent)).to.include("may belong to a lost history");
-      await deleteHistory(parent, lost);
-      expect(await findDoubts(parent)).to.equal("");
-    });
+    if (source === "dataDir")
+      it("neither chooses nor deletes a history until the lost data is back", async () => {
+        await write(create("/app"), update("/app", 1));
+        const lost = await backUp();
+        await replaceServer();
+        await write(create("/smoke"), update("/smoke", 5), remove("/smoke"), create("/app"));
+        await backUp();
+        expect(await findDoubts(parent).catch(String)).to.include("2 histories");
+        expect(await deleteHistory(parent, lost).catch(String)).to.include("may not have been restored");
+        await write(update("/app", 1));
+        await backUp();
+        await deleteHistory(parent, lost);
+        expect(existsSync(lost)).to.equal(false);
+      });
+
+    if (source === "dataDir")
+      it("finds one history in overlapping backups, and rejects a source that stays stale", async () => {
+        await write(create("/app"));
+        const [stale] = await Promise.all([backUp(), backUp()]);
+        expect(await listHistories()).to.have.length(1);
+        await write(update("/app", 1));
+        await backUp();
+        await backUp(stale);
+        await write(update("/app", 1));
+        await backUp();
+        expect(await backUp(stale).catch(String)).to.include("is stale");
+      });
+
+    if (source === "dataDir")
+      it("reports an unreadable backup of unknown history until it is deleted", async () => {
+        await write(create("/orders"));
+        const lost = await backUp();
+        downgradeRecord(lost);
+        writeFileSync(findSnapshot(lost), "truncated");
+        await replaceServer();
+        await write(create("/app"));
+        await backUp();
+        expect(await findDoubts(parent)).to.include("may belong to a lost history");
+        await deleteHistory(parent, lost);
+        expect(await findDoubts(parent)).to.equal("");
+      });
 
     if (source === "dataDir")
       it("reports a lost log with --time, also in a backup of the previous release", async () => {

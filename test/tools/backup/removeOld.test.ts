@@ -58,6 +58,13 @@ describe("old backups", () => {
     expect(namesOf([...bad, ...backups.slice(4, 7)], 3)).to.deep.equal(["bad", "bad", "7 days old"]);
   });
 
+  it("do not age when the clock jumps forward and stays there", () => {
+    const beforeJump = backups.map((backup) => ({ ...backup, timeMs: backup.timeMs - 400 * dayMs }));
+    expect(namesOf(beforeJump, undefined, 7)).to.deep.equal(["8 days old", "9 days old"]);
+    expect(namesOf([backups[0], ...beforeJump.slice(1)], undefined, 7)).to.have.length(2);
+    expect(namesOf([beforeJump[0]], undefined, 7)).to.deep.equal([]);
+  });
+
   it("are known by their names", () => {
     expect(backupName(nowMs)).to.equal("2030-05-31T00-00-00Z");
     expect(backupTime("2030-05-31T00-00-00Z")).to.equal(nowMs);

@@ -11,20 +11,27 @@ fi
 if [ "$0" = backup ]; then
   # The log advises this command, with a backup in place of {}.
   kubectl="kubectl --namespace ${NAMESPACE:-default}"
-  export ZABRA_DELETE_HISTORY_COMMAND="$kubectl create job delete-history --from=cronjob/$SERVICE-restore \
---dry-run=client -o yaml | kubectl set env --local -f - -o yaml DELETE_HISTORY={} | $kubectl create -f -"
+  export ZABRA_DELETE_BACKUP_COMMAND="$kubectl create job delete-backup-\$(date +%s) --from=cronjob/$SERVICE-restore \
+--dry-run=client -o yaml | kubectl set env --local -f - -o yaml DELETE_BACKUP={} | $kubectl create -f -"
   exec zabra backup "/backups/$SERVICE" --from "$web://$HOST:8080" --gzip --keep "$KEEP" "$@"
 fi
-# Paths in the log are then the values that BACKUP and DELETE_HISTORY take.
+# Paths in the log are then the values that BACKUP, DELETE_BACKUP and DELETE_HISTORY take.
 cd /backups
 echo "In this job, pass a backup as BACKUP, use FORCE=true for --force, and omit all variables for --list." >&2
+force=
+if [ "${FORCE:-}" = true ]; then force=--force; fi
+case ${BACKUP:+x}${DELETE_BACKUP:+x}${DELETE_HISTORY:+x} in xx*)
+  echo "nothing was changed: set only one of BACKUP, DELETE_BACKUP and DELETE_HISTORY" >&2
+  exit 2
+  ;;
+esac
+if [ -n "${DELETE_BACKUP:-}" ]; then
+  backup=./${DELETE_BACKUP#/backups/}
+  exec zabra backup "$(dirname "$backup")" --delete-backup "$backup" $force
+fi
 if [ -n "${DELETE_HISTORY:-}" ]; then
-  if [ -n "${BACKUP:-}" ]; then
-    echo "nothing was changed: set either BACKUP or DELETE_HISTORY, not both" >&2
-    exit 2
-  fi
   history=./${DELETE_HISTORY#/backups/}
-  exec zabra backup "$(dirname "$history")" --delete-history "$history"
+  exec zabra backup "$(dirname "$history")" --delete-history "$history" $force
 fi
 if [ -z "${BACKUP:-}" ]; then
   for release in *; do
@@ -39,5 +46,4 @@ if [ -n "${HAS_LOGINS:-}" ]; then
     org.apache.zookeeper.server.auth.DigestLoginModule "$(sha256sum </super/password | cut -c-64)" >/conf/jaas.conf
   set -- "$@" -Djava.security.auth.login.config=/conf/jaas.conf
 fi
-if [ "${FORCE:-}" = true ]; then set -- "$@" --force; fi
-exec zabra restore "./${BACKUP#/backups/}" --path "${ZNODE:-/}" --server "$HOST:$port" --yes "$@"
+exec zabra restore "./${BACKUP#/backups/}" --path "${ZNODE:-/}" --server "$HOST:$port" --yes $force "$@"
