@@ -117,6 +117,9 @@ function fill(folder, parts) {
     [/^ExecStart=.*/m, `ExecStart=/${own}/service start`],
     [/zabra status \S+/, `/${own}/service status`],
     [/^#.*\nEnvironmentFile=.*\n/m, ""],
+    // postinst creates both directories. These settings fail the start if a directory is a symbolic link.
+    [/^StateDirectory=.*\n(.*\n)*LogsDirectoryMode=.*\n/m, ""],
+    [/^After=.*\n/m, "$&RequiresMountsFor=/var/lib/zookeeper /var/log/zookeeper\n"],
   ]);
   writeFileSync(place("lib/systemd/system/zookeeper.service"), unit);
   writeDocumentation(place, parts);

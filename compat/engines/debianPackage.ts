@@ -137,6 +137,17 @@ await check("Zabra can be reinstalled after a purge that left a file in conf", a
     ${allowStarts}; rm -r /etc/zookeeper`);
 });
 
+await check("a purge keeps the user if /etc/default/zookeeper remains", async () => {
+  await machine.type(`${forbidStarts}; userdel zookeeper; rm -rf /var/{lib,log}/zookeeper
+    echo ZOOCFG=/srv/zoo.cfg >/etc/default/zookeeper; dpkg -i light.deb; dpkg -P zabra; id zookeeper
+    ${allowStarts}; rm /etc/default/zookeeper`);
+});
+
+await check("a purge deletes the hook after an interrupted installation and a downgrade", async () => {
+  await machine.type(`${forbidStarts}; dpkg --unpack light.deb; dpkg --unpack earlier.deb; dpkg -P zabra
+    ${allowStarts}; test ! -e /etc/dpkg/dpkg.cfg.d/zabra; test ! -e /var/lib/zabra-package`);
+});
+
 await check("a disabled service stays disabled after a removal and a reinstallation", async () => {
   await expect(
     `${forbidStarts}; dpkg -i light.deb; systemctl disable zookeeper; dpkg -r zabra; dpkg -i light.deb
@@ -183,6 +194,24 @@ await check("a start fails while another server holds the port", async () => {
   await eventually(() => machine.type("/usr/lib/zabra/service status"));
   await machine.type(`for _ in {1..6}; do if systemctl restart zookeeper; then exit 1; fi; done
     systemctl stop other; systemctl restart zookeeper`);
+});
+
+await check("a start completes if the server has extra capabilities", async () => {
+  const dropIn = "/etc/systemd/system/zookeeper.service.d";
+  const restartWith = (setting: string): string =>
+    `printf '[Service]\\nCapabilityBoundingSet=CAP_NET_BIND_SERVICE\\n${setting}\\n' >${dropIn}/test.conf
+    systemctl daemon-reload; timeout 60 systemctl restart zookeeper; /usr/lib/zabra/service status`;
+  await machine.type(`mkdir ${dropIn}; ${restartWith("AmbientCapabilities=CAP_NET_BIND_SERVICE")}`);
+  // Like file capabilities, an unreadable executable hides /proc/PID/fd from the same user.
+  await machine.type(`chmod 711 /usr/lib/zabra/zabra; ${restartWith("")}
+    chmod 755 /usr/lib/zabra/zabra; rm -r ${dropIn}; systemctl daemon-reload`);
+});
+
+await check("the installation prints systemd's reason for a failed start", async () => {
+  await machine.type(`mkdir /run/systemd/system/zookeeper.service.d
+    printf '[Service]\\nWorkingDirectory=/missing\\n' >/run/systemd/system/zookeeper.service.d/test.conf`);
+  await expectRejected("dpkg -i zabra.deb", /200\/CHDIR/);
+  await machine.type("rm -r /run/systemd/system/zookeeper.service.d; dpkg --configure zabra");
 });
 
 await check("the unit of the manual keeps data wherever zoo.cfg puts them", async () => {
@@ -294,7 +323,9 @@ await check("removing zookeeper keeps the selected configuration for a rollback"
 await check("the advice of the hook removes Debian's packages and keeps the settings", async () => {
   await machine.type("apt-get install --yes --reinstall zookeeper");
   await expectRejected("apt-get purge --yes zookeeperd", /settings in \/etc\/default\/zookeeper/);
-  await machine.type(`dpkg -P zookeeperd 2>&1 | sed -n 's/^zabra: first[^:]*: //p' | sh
+  await machine.type(`chown root:zookeeper /etc/default/zookeeper; chmod 640 /etc/default/zookeeper
+    dpkg -P zookeeperd 2>&1 | sed -n 's/^zabra: first[^:]*: //p' | sh
+    test -z "$(find /etc/default /etc/zookeeper -type f -perm -o=r -exec grep -l superDigest {} +)"
     apt-get purge --yes zookeeperd; apt-get remove --yes zookeeper; test -s /var/log/zookeeper/zookeeper.log`);
   await reboot();
   await expectTakenOver();
@@ -316,6 +347,28 @@ await check(
     );
   },
 );
+
+await bootWithApache("links");
+
+await check("the installation fails if removing zookeeper deleted the link to the data", async () => {
+  await machine.type(`systemctl stop zookeeper; echo 1 >/etc/zookeeper/conf/myid
+    sed -i 's|^dataDir=.*|dataDir=/var/lib/zookeeper|' /etc/zookeeper/conf/zoo.cfg
+    for name in lib log; do mv /var/$name/zookeeper /srv/$name; ln -s /srv/$name /var/$name/zookeeper; done
+    systemctl start zookeeper`);
+  await eventually(() => machine.type(`${zkCli} create /old of-Apache`));
+  await expectRejected(`${install} zookeeper-`, /data directory \/var\/lib\/zookeeper does not exist/);
+  await expectRejected("dpkg --configure zabra", /restore the link/);
+  await machine.type(`test ! -e /var/lib/zookeeper; test -z "$(pgrep -f 'QuorumPeer[M]ain')"`);
+});
+
+await check("the server starts if the data and log directories are links", async () => {
+  await expect(
+    `for name in lib log; do ln -sT /srv/$name /var/$name/zookeeper; done
+    dpkg --configure zabra; ${zkCli} get /old; ${server}`,
+    /^of-Apache$/m,
+    /^zookeeper +zabra /m,
+  );
+});
 
 await bootWithApache("upgrade");
 
@@ -419,6 +472,8 @@ await bootWithApache("orders");
 
 await check("every order of install, remove and purge works, and keeps the data", async () => {
   await machine.type(`systemctl stop zookeeper; ${forbidStarts}`);
+  // The dataDir of Debian's example configuration, in case ZooKeeper was stopped before it created it.
+  await machine.type("install -d -o zookeeper /tmp/zookeeper");
   await runAllOrders(machine);
 });
 
