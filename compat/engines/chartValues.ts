@@ -154,7 +154,8 @@ async function checkUpgradeGuards(directory: string): Promise<void> {
     await upgrade(live, { replicas: 2 });
   }
   await assert.rejects(upgrade(stopped, { replicas: 1 }), /cannot start 1 of the 3 stopped members/);
-  await assert.rejects(upgrade({ ...stopped, ConfigMap: {} }, { replicas: 1 }), /cannot start 1 of the 3/);
+  // An earlier chart stored no size, and its claims may be left over from a scale-down.
+  await upgrade({ ...stopped, ConfigMap: {} }, { replicas: 1 });
   await upgrade({ ...stopped, PersistentVolumeClaim: {} }, { ...noToken, replicas: 1 });
   const oldPods = { ...running, Pod: { spec: { automountServiceAccountToken: false } } };
   await assert.rejects(upgrade(oldPods, { replicas: 1 }), /without a service account token/);

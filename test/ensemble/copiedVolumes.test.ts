@@ -244,6 +244,13 @@ describe("copied volumes", function () {
     await Promise.all([ofCopy.close(), ofOriginal.close()]);
   });
 
+  it("start in a namespace that is named svc", async () => {
+    const pod = createPod("zk-{id}.zk.svc.svc.cluster.local:2888:3888");
+    pod.domain = "svc.svc.cluster.local";
+    pod.store(pod.servers);
+    expect(await outcomeOf(pod)).to.include("version=1");
+  });
+
   it("are rejected if they were copied over a volume that has run in the new deployment", async () => {
     const [original, copy] = [createPod(production), createPod(staging)];
     original.store(original.servers);

@@ -88,8 +88,10 @@ export async function prepareVolumes(
  */
 function rejectOtherNamespace({ ensemble, serverOf }: Scaling, domain: string): void {
   const { host } = serverOf(ensemble.sid).addresses[0];
-  const [own, named] = [domain, host].map((name) => /([^.]+)\.svc(\.|$)/.exec(name.toLowerCase())?.[1]);
-  if (own === undefined || named === undefined || own === named) return;
+  const [own] = domain.split(".");
+  // A pod's DNS name is <pod>.<service>.<namespace>.svc.<cluster domain>.
+  const [, , named, kind] = host.toLowerCase().split(".");
+  if (own === "" || kind !== "svc" || own === named) return;
   throw new ZabraError(
     `this pod runs in the namespace ${own}, but ZABRA_MEMBER_ADDRESS names it ${host}. It has not contacted the servers in ${named}`,
     `replace the namespace in ZABRA_MEMBER_ADDRESS and ZOO_SERVERS, and then delete the pods: kubectl -n ${own} edit statefulset`,

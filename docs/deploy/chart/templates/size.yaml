@@ -6,12 +6,10 @@
 {{- $volumes = max $volumes (regexFind "[0-9]+$" .metadata.name | atoi | add1) }}
 {{- end }}
 {{- end }}
-{{- $set := lookup "apps/v1" "StatefulSet" .Release.Namespace $name }}
-{{- $running := dig "spec" "replicas" 0 $set | int }}
+{{- $running := lookup "apps/v1" "StatefulSet" .Release.Namespace $name | dig "spec" "replicas" 0 | int }}
 {{- $stored := lookup "v1" "ConfigMap" .Release.Namespace (print $name "-size") | dig "data" dict }}
-{{- /* Scaling to 0 removes no member, unless the volumes are deleted too. Earlier charts stored no size. */}}
-{{- $lastSize := $stored.lastReplicas | default $stored.replicas | default (empty $set | ternary 0 $volumes) | int }}
-{{- $members := $running | default (min $volumes $lastSize) | int }}
+{{- /* Scaling to 0 removes no member, unless the volumes are deleted too. */}}
+{{- $members := $running | default (min $volumes ($stored.lastReplicas | default $stored.replicas | int)) | int }}
 {{- if and (gt $replicas 0) (lt $replicas $members) }}
 {{- $hasToken := include "zabra.hasToken" . }}
 {{- range until $running }}
