@@ -111,8 +111,7 @@ async function loadUntil(
   const recoveryEvents = {
     warn(message: string, about?: StartWarning) {
       if (about?.code === "MISSING_DATA") events.doubt(message);
-      // A backup usually has only one snapshot.
-      else events.warn(message.replace(", the one before it is tried", ""));
+      else events.warn(message);
     },
     progress(message: string, loading = snapshot) {
       snapshot = loading;
