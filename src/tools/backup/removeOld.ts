@@ -55,7 +55,10 @@ export async function findExpendable(lastFirst: readonly RecordedBackup[]): Prom
     if (!backup.record.isEmpty && (await matchesChecksum(backup.folder, backup.record))) usable.add(backup);
   const retained = groupHistories(lastFirst).flatMap((history) => {
     const intact = history.filter((backup) => usable.has(backup));
-    return [intact.at(0) ?? history[0], intact.find(({ record }) => record.isExact)];
+    return [
+      intact.at(0) ?? history.find(({ record }) => !record.isEmpty),
+      intact.find(({ record }) => record.isExact),
+    ];
   });
   return lastFirst
     .filter((backup) => !retained.includes(backup))

@@ -163,9 +163,9 @@ async function cleanUp(taken: Backup, { backup, retention, isQuiet }: Task, note
   const { parent } = backup;
   const timeMs = backupTime(basename(folder)) ?? 0;
   const all = [{ folder, timeMs, number: record.number, record }, ...older.backups];
-  const fault = clockFault(all, wallMs());
-  if (fault !== null) say(`${fault}. Backups count in the order in which they were made`);
   const [current, ...others] = groupHistories(all);
+  const fault = clockFault(current, wallMs());
+  if (fault !== null) say(`${fault}. Backups count in the order in which they were made`);
   // The first backup after a data loss needs attention, even with --quiet.
   const report = current.length === 1 ? say : note;
   if (others.length > 0) {

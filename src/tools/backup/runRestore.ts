@@ -35,8 +35,8 @@ fails and lists the candidates.
   --time <time>           the state at a time, as in 2030-05-01T14:30:00, as far as the logs reach
   --zxid <zxid>           the state after a transaction, as in 0x100000a3f
   --logs <dataLogDir>     the folder of the logs, if it is another one
-  --yes                   do not ask; fail if the source is incomplete or does not reach --time
-  --force                 restore even from an empty or incomplete source
+  --yes                   do not ask; fail if the source is incomplete or corrupt, or does not reach --time
+  --force                 restore even from an empty, incomplete or corrupt source, if it can be read
   --sequence-max <n>      most sequence numbers to take, each by a child that comes and goes; 1000000 by default
 ${connectionHelp}
 `;

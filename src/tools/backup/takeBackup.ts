@@ -74,6 +74,24 @@ export async function takeBackup(
   signal: AbortSignal,
   warn: (message: string) => void,
 ): Promise<Backup> {
+  try {
+    return await writeBackup(backup, signal, warn);
+  } catch (error) {
+    if (!hasCode(error, "ENOSPC") && !hasCode(error, "EDQUOT")) throw error;
+    const { parent } = backup;
+    throw new ZabraError(
+      `${parent} has no room for the backup: free the volume${await oldestIn(parent)}`,
+      "",
+      { code: "FAILED", cause: error },
+    );
+  }
+}
+
+async function writeBackup(
+  backup: BackupForm,
+  signal: AbortSignal,
+  warn: (message: string) => void,
+): Promise<Backup> {
   const { parent, from, logs } = backup;
   if (isAdminAddress(from)) refuseLogs(from, logs);
   await openFolder(parent, !isAdminAddress(from) && findObserverDirectory(from) !== null);
@@ -106,12 +124,6 @@ export async function takeBackup(
     return { folder: await nameIt(folder, parent), record, zxid: state.zxid, older };
   } catch (error) {
     await rm(folder, { recursive: true, force: true });
-    if (hasCode(error, "ENOSPC") || hasCode(error, "EDQUOT"))
-      throw new ZabraError(
-        `${parent} has no room for the backup: free the volume${await oldestIn(parent)}`,
-        "",
-        { code: "FAILED", cause: error },
-      );
     throw error;
   } finally {
     unlock?.();

@@ -38,7 +38,19 @@ export function groupHistories(lastFirst: readonly RecordedBackup[]): History[] 
     group.backups.push(backup);
     for (const id of continues) group.ids.add(id);
   }
-  return groups.map(({ backups }) => backups);
+  return groups.map(({ backups }) => orderByZxid(backups));
+}
+
+/**
+ * Numbers restart in a new directory, so backups that are copied back into it can have higher numbers than
+ * newer ones. The first backup links the others, and empty backups may be of any ensemble, so neither moves.
+ */
+function orderByZxid([last, ...earlier]: History): History {
+  const withData = earlier
+    .filter(({ record }) => !record.isEmpty)
+    .toSorted((one, other) => Number(other.record.zxid - one.record.zxid));
+  let next = 0;
+  return [last, ...earlier.map((backup) => (backup.record.isEmpty ? backup : withData[next++]))];
 }
 
 export function hasData(history: History): boolean {
@@ -126,27 +138,50 @@ export async function readCatalog(
 ): Promise<Catalog> {
   const backups: RecordedBackup[] = [];
   const unreadable: { folder: string; reason: string }[] = [];
-  for (const backup of lastFirst.toReversed()) {
-    const { folder, number } = backup;
+  for (const [index, backup] of [...lastFirst.entries()].toReversed()) {
+    const { folder } = backup;
     let { record } = backup;
     if (record === null) {
       sayProgress(`reading ${folder}`);
       try {
-        const { state, data } = await loadBackup(folder);
-        record = await createRecord(
-          { state, sureZxid: state.zxid, data, number, name: basename(folder) },
-          backups,
-        );
+        record = await rebuildRecord(backup, backups);
       } catch (error) {
         // A concurrent run may have deleted the backup.
         if (existsSync(folder)) unreadable.unshift({ folder, reason: errorText(error) });
         continue;
       }
+      const successor = lastFirst.slice(0, index).findLast((later) => later.record !== null);
+      record = await rejoinHistory(record, backups, successor);
       await onCreated?.(folder, record);
     }
     backups.unshift({ ...backup, record });
   }
   return { backups, unreadable };
+}
+
+async function rebuildRecord(
+  { folder, number }: NamedBackup,
+  older: readonly RecordedBackup[],
+): Promise<BackupRecord> {
+  const { state, data } = await loadBackup(folder);
+  return createRecord({ state, sureZxid: state.zxid, data, number, name: basename(folder) }, older);
+}
+
+/** The oldest backup of a history loses the history's ID with its record. Its successor still has that ID. */
+async function rejoinHistory(
+  record: BackupRecord,
+  older: readonly RecordedBackup[],
+  successor: NamedBackup | undefined,
+): Promise<BackupRecord> {
+  if (successor === undefined || successor.record === null || record.isEmpty) return record;
+  const { history, continues, zxid } = successor.record;
+  const knownIds = [history, ...continues, ...older.map((backup) => backup.record.history)];
+  if (knownIds.includes(record.history)) return record;
+  // An unreadable successor is no evidence.
+  const evidence = await loadBackup(successor.folder)
+    .then(({ state, data }) => findEvidence(record, { ...state, zxid }, data))
+    .catch(() => "none");
+  return evidence === "none" ? record : { ...record, history };
 }
 
 /** Returns one line about a backup. It begins with the argument that selects the backup. */

@@ -23,9 +23,9 @@ export async function chooseBackup(
   until: Moment | undefined,
   events: LoadEvents,
 ): Promise<Choice> {
-  const all = await listBackups(parent);
-  if (all.length === 0) throw failure(`${parent} has no data of a server, and no backup`);
-  if (all.length > 1) await rejectAmbiguity(parent, all, until, events);
+  const listed = await listBackups(parent);
+  if (listed.length === 0) throw failure(`${parent} has no data of a server, and no backup`);
+  const all = listed.length > 1 ? await findOnlyHistory(parent, listed, until, events) : listed;
   const choice = await chooseInHistory(all, until);
   if (choice === null)
     throw failure(
@@ -36,7 +36,8 @@ export async function chooseBackup(
   const fault = clockFault(all, wallMs());
   if (fault !== null) events.warn(`${fault}; backups count in the order in which they were taken`);
   if (until === undefined || choice.until !== undefined) events.warn(`taking ${folder}`);
-  else if (choice.backup !== all[0])
+  // The name of a backup leaves out the milliseconds.
+  else if (choice.backup !== all[0] || ("timeMs" in until && until.timeMs <= choice.backup.timeMs + 1000))
     events.warn(`no logs lead to ${momentText(until)}; taking the last backup before, ${folder}`);
   else
     events.doubt(
@@ -45,17 +46,18 @@ export async function chooseBackup(
   return choice;
 }
 
-async function rejectAmbiguity(
+/** Returns the backups to choose from, newest first. Rejects if they belong to several histories. */
+async function findOnlyHistory(
   parent: string,
   all: readonly NamedBackup[],
   until: Moment | undefined,
   events: LoadEvents,
-): Promise<void> {
+): Promise<readonly NamedBackup[]> {
   const { backups, unreadable } = await readCatalog(all);
   const histories = groupHistories(backups);
-  if (histories.length <= 1 && unreadable.length === 0) return;
+  if (histories.length === 1 && unreadable.length === 0) return histories[0];
   for (const { folder, reason } of unreadable) events.warn(`${folder} is unreadable: ${reason}`);
-  if (histories.length === 0) return;
+  if (histories.length === 0) return all;
   const lines = await Promise.all(histories.map((history) => describeCandidate(history, until)));
   // Error messages are printed on one line.
   events.warn(["The candidates, one for each history, newest first:", ...lines].join("\n"));
@@ -68,6 +70,7 @@ async function rejectAmbiguity(
   events.doubt(
     `an unreadable backup may belong to a lost history, so the newest backup may be the wrong one; ${advice}`,
   );
+  return all;
 }
 
 async function describeCandidate(history: History, until: Moment | undefined): Promise<string> {

@@ -12,7 +12,7 @@ import { shellWord } from "../../shell/shellWord.ts";
 import { fileError } from "../../shell/textFile.ts";
 import type { ConnectionForm } from "../connection/connectionForm.ts";
 import { askForSnapshot, isAdminAddress } from "./adminSnapshot.ts";
-import { findShortfall, hasLostFiles } from "./backupIntegrity.ts";
+import { findShortfall, hasLostFiles, matchesChecksum } from "./backupIntegrity.ts";
 import { backupTime } from "./backupNames.ts";
 import { readRecord } from "./backupRecord.ts";
 import { chooseBackup, findBackupFolders } from "./chooseBackup.ts";
@@ -38,11 +38,14 @@ export interface StateSource {
  *
  * @param doubt See `LoadEvents`. By default, it prints a warning.
  */
-export async function findState(source: StateSource, doubt = warn): Promise<StoredState> {
-  const state = await load(source, { warn, doubt });
+export function findState(source: StateSource, doubt = warn): Promise<StoredState> {
+  return load(source, { warn, doubt });
+}
+
+function checkDigest(place: string, state: StoredState, report: typeof warn): StoredState {
   if (!state.isExact)
-    warn(
-      `${source.place} was written while clients wrote, or is damaged: it has some of their last changes and misses others. Its digest does not match; ${charsetHint}`,
+    report(
+      `${place} was written while clients wrote, or is damaged: it has some of their last changes and misses others. Its digest does not match; ${charsetHint}`,
     );
   return state;
 }
@@ -60,7 +63,7 @@ async function load(source: StateSource, events: LoadEvents): Promise<StoredStat
     const { address, pieces, bytes } = await askForSnapshot(place, form);
     const iterator = pieces[Symbol.asyncIterator]();
     const next = async (): Promise<Uint8Array | null> => (await iterator.next()).value ?? null;
-    return loadSnapshot(address, next, bytes);
+    return checkDigest(place, await loadSnapshot(address, next, bytes), warn);
   }
   const info = await stat(place).catch((error: unknown) => {
     throw notThere(place, error);
@@ -68,7 +71,7 @@ async function load(source: StateSource, events: LoadEvents): Promise<StoredStat
   if (!info.isDirectory()) {
     refuseMoment(place, until);
     refuseLogs(place, logs);
-    return loadFile(place);
+    return checkDigest(place, await loadFile(place), warn);
   }
   const snapshots = await dataFolderIn(place);
   if (snapshots !== null) return loadDirectory(source, snapshots, events);
@@ -151,7 +154,7 @@ async function loadDirectory(
   return state;
 }
 
-/** Loads a directory, and reports a backup that has lost a file, or the end of one, since it was taken. */
+/** Loads a directory, and reports a digest mismatch or a backup whose files have changed. */
 async function loadComplete(
   directory: string,
   folders: StorageFolders,
@@ -164,6 +167,8 @@ async function loadComplete(
   let problem: string | null = null;
   if (isBackup && record !== null && (await hasLostFiles(directory, record)))
     problem = `${directory} is incomplete: it has lost a file, or the end of one, since it was taken`;
+  else if (isBackup && record !== null && !(await matchesChecksum(directory, record)))
+    problem = `${directory} is corrupt: its files have changed since it was taken`;
   // If no logged transaction is later than the time, the transactions before it may be in a lost log.
   else if (zxid > 0n && until !== undefined && "timeMs" in until)
     if (!(await findTime(folders, until.timeMs)).isPassed)
@@ -171,5 +176,10 @@ async function loadComplete(
   const state = await loadFolder(folders, until, events);
   if (until === undefined) problem = findShortfall(directory, state) ?? problem;
   if (problem !== null) events.doubt(problem);
-  return state;
+  // A snapshot alone may be fuzzy. With its logs, it must match the digest.
+  return checkDigest(
+    directory,
+    state,
+    (await hasLogs(folders.logs)) ? (message) => events.doubt(message) : warn,
+  );
 }

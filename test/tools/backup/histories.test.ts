@@ -5,11 +5,15 @@ import {
   mkdtempSync,
   readdirSync,
   readFileSync,
+  renameSync,
   rmSync,
   writeFileSync,
 } from "node:fs";
+import fsPromises from "node:fs/promises";
+import { syncBuiltinESMExports } from "node:module";
 import { tmpdir } from "node:os";
 import { basename, join } from "node:path";
+import { mock } from "node:test";
 import { expect } from "chai";
 import { connect, type ZooKeeper } from "../../../src/client/node/nodeClient.ts";
 import { startServer, type StartedServer } from "../../../src/index.ts";
@@ -18,7 +22,7 @@ import { findExpendable, removeOld } from "../../../src/tools/backup/removeOld.t
 import { takeBackup } from "../../../src/tools/backup/takeBackup.ts";
 import { takeConnectionOptions } from "../../../src/tools/connection/connectionForm.ts";
 import { describeBackup, groupHistories, readCatalog } from "../../../src/tools/transfer/backupHistories.ts";
-import { listBackups } from "../../../src/tools/transfer/backupNames.ts";
+import { backupTime, listBackups } from "../../../src/tools/transfer/backupNames.ts";
 import { readRecord, recordPath } from "../../../src/tools/transfer/backupRecord.ts";
 import { findState, type StateSource } from "../../../src/tools/transfer/findState.ts";
 
@@ -198,9 +202,97 @@ for (const source of ["AdminServer", "dataDir"])
           await prune(1);
         }
         expect(readdirSync(parent)).to.have.members([...lost, current].map((folder) => basename(folder)));
-        expect(await listExpendable()).to.deep.equal([lost[0]]);
+        expect(await listExpendable()).to.deep.equal([current, lost[0]]);
+        await deleteBackup(parent, current);
         rmSync(lost[0], { recursive: true });
         expect(await listExpendable()).to.deep.equal([]);
+      });
+
+    it("prunes older backups that were copied back, although their numbers are higher", async () => {
+      await write(create("/app"));
+      const taken = [await backUp(), await backUp(), await backUp()];
+      const offsite = join(directory, "offsite");
+      renameSync(parent, offsite);
+      await write(create("/new"));
+      await backUp();
+      const copied = taken.map((folder, index) => {
+        const copy = join(parent, `2020-01-01T00-00-0${index}Z`);
+        renameSync(join(offsite, basename(folder)), copy);
+        return copy;
+      });
+      await backUp();
+      expect(await prune(2)).to.have.members(copied);
+    });
+
+    it("finds the history of its oldest backups after they have lost their records", async () => {
+      await write(create("/app"));
+      const backups = [];
+      for (let run = 0; run < 3; run++) {
+        backups.unshift(await backUp());
+        await write(update("/app", 1));
+      }
+      for (const folder of backups.slice(1)) rmSync(recordPath(folder));
+      expect(await listHistories()).to.deep.equal([backups]);
+      backups.unshift(await backUp());
+      expect(await listHistories()).to.deep.equal([backups]);
+    });
+
+    it("keeps a lost history separate after it has lost its record", async () => {
+      await write(create("/app"));
+      const lost = await backUp();
+      await replaceServer();
+      await write(create("/app"), update("/app", 3));
+      const current = await backUp();
+      rmSync(recordPath(lost));
+      expect(await listHistories()).to.deep.equal([[current], [lost]]);
+    });
+
+    it("reports a backup that a server has written to", async () => {
+      await write(create("/app"));
+      const backup = await backUp();
+      await replaceServer(backup);
+      await write(update("/app", 1));
+      cpSync(join(dataDir, "version-2"), join(backup, "version-2"), { recursive: true });
+      for (const place of [parent, backup]) expect(await findDoubts(place)).to.include("is corrupt");
+    });
+
+    if (source === "AdminServer")
+      it("accepts the listed time of the newest backup", async () => {
+        await write(create("/app"));
+        const timeMs = backupTime(basename(await backUp())) ?? 0;
+        expect(await findDoubts(parent, { until: { timeMs } })).to.equal("");
+        expect(await findDoubts(parent, { until: { timeMs: timeMs + 1001 } })).to.include("is later than");
+      });
+
+    if (source === "dataDir")
+      it("reports a backup with logs that does not match its digest", async () => {
+        await write((zk) => zk.create("/app", "right"));
+        await server?.stop();
+        const log = join(dataDir, "version-2", "log.1");
+        const bytes = readFileSync(log);
+        // Adding 1, -2 and 1 to consecutive bytes preserves the record's Adler-32 checksum.
+        bytes.write("sghht", bytes.indexOf("right"));
+        writeFileSync(log, bytes);
+        const backup = await backUp();
+        for (const place of [parent, backup, dataDir])
+          expect(await findDoubts(place)).to.include("digest does not match");
+      });
+
+    if (source === "dataDir")
+      it("names a backup to delete if the volume is too full for a directory", async () => {
+        await write(create("/app"));
+        const [oldest] = [await backUp(), await backUp()];
+        const full = Object.assign(new Error("no space left on device"), { code: "ENOSPC" });
+        const mkdtemp = mock.method(fsPromises, "mkdtemp", () => Promise.reject(full));
+        syncBuiltinESMExports();
+        try {
+          expect(await backUp().catch(String))
+            .to.include("--delete-backup")
+            .and.include(basename(oldest));
+        } finally {
+          mkdtemp.mock.restore();
+          syncBuiltinESMExports();
+        }
       });
 
     it("does not count a backup that has lost its files", async () => {

@@ -17,7 +17,7 @@ if [ "$0" = backup ]; then
 fi
 # Paths in the log are then the values that BACKUP, DELETE_BACKUP and DELETE_HISTORY take.
 cd /backups
-echo "In this job, pass a backup as BACKUP, use FORCE=true for --force, and omit all variables for --list." >&2
+echo "In this job, pass a backup as BACKUP, use ZNODE for --path, LOGS for --logs and FORCE=true for --force, and omit all variables for --list." >&2
 force=
 if [ "${FORCE:-}" = true ]; then force=--force; fi
 case ${BACKUP:+x}${DELETE_BACKUP:+x}${DELETE_HISTORY:+x} in xx*)
@@ -46,4 +46,7 @@ if [ -n "${HAS_LOGINS:-}" ]; then
     org.apache.zookeeper.server.auth.DigestLoginModule "$(sha256sum </super/password | cut -c-64)" >/conf/jaas.conf
   set -- "$@" -Djava.security.auth.login.config=/conf/jaas.conf
 fi
+if [ -n "${LOGS:-}" ]; then set -- "$@" --logs "./${LOGS#/backups/}"; fi
+# After a total loss, every sequence counter must advance from 0, however long that takes.
+set -- "$@" --sequence-max 1000000000000
 exec zabra restore "./${BACKUP#/backups/}" --path "${ZNODE:-/}" --server "$HOST:$port" --yes $force "$@"

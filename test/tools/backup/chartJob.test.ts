@@ -1,0 +1,42 @@
+import { execFileSync } from "node:child_process";
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { expect } from "chai";
+
+describe("the chart's restore job", () => {
+  let directory = "";
+
+  before(function () {
+    if (process.platform === "win32") this.skip();
+    directory = mkdtempSync(join(tmpdir(), "zabra-job-"));
+    for (const volume of ["super", "conf", "backups"]) mkdirSync(join(directory, volume));
+    writeFileSync(join(directory, "super", "password"), "secret");
+  });
+
+  after(() => rmSync(directory, { recursive: true, force: true }));
+
+  /** Returns the command that the job would run. */
+  function findCommand(variables: Record<string, string>): string {
+    const script = readFileSync(new URL("../../../docs/deploy/chart/files/job.sh", import.meta.url), "utf8")
+      .replaceAll(/(?<=[ >])\/(super|conf|backups)\b/g, "./$1")
+      .replaceAll("exec zabra", "echo");
+    const env = { PATH: process.env["PATH"], HOST: "zookeeper", BACKUP: "copy/data", ...variables };
+    return execFileSync("sh", ["-c", script, "restore"], {
+      cwd: directory,
+      env,
+      encoding: "utf8",
+      stdio: "pipe",
+    });
+  }
+
+  it("allows large sequence counters", () => {
+    expect(Number(/--sequence-max (\d+)/.exec(findCommand({}))?.[1])).to.be.above(2 ** 32);
+  });
+
+  it("passes each option that an error advises", () => {
+    expect(findCommand({})).not.to.match(/--logs|--force/);
+    const command = findCommand({ LOGS: "/backups/copy/logs", ZNODE: "/app", FORCE: "true" });
+    expect(command).to.include("--logs ./copy/logs").and.include("--path /app").and.include("--force");
+  });
+});
