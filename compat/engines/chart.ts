@@ -126,7 +126,7 @@ await checkValues(folder);
 await check("wrong values are refused by name", async () => {
   const wrong: readonly (readonly [object, RegExp])[] = [
     [{ replicaCounts: 5 }, /replicaCounts/],
-    [{ replicaCount: 5, replicas: 3 }, /replicas is 3, but its alias replicaCount is 5/],
+    [{ replicaCount: 5, replicas: 7 }, /replicas is 7, but its alias replicaCount is 5/],
     [{ serviceAccount: { create: false } }, /set serviceAccount.name/],
     [{ serviceAccount: { automount: false, automountServiceAccountToken: true } }, /its alias/],
     [{ podDisruptionBudget: { maxUnavailable: 2 } }, /leave 1 of 3 servers/],

@@ -30,8 +30,8 @@ commonLabels: {}
 commonAnnotations: {}
 
 # Three servers tolerate one failure, and five tolerate two. Two servers tolerate none. You can change it at any time.
-# Defaults to 3. replicaCount is accepted as an alias, and the chart fails if the two differ.
-replicas: null
+# The alias replicaCount overrides the value 3. The chart fails if it differs from any other value.
+replicas: 3
 # At least 60, because a server that is scaled away waits for its removal.
 terminationGracePeriodSeconds: 60
 # How long a new pod must be ready before a rolling update continues.

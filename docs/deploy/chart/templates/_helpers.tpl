@@ -74,10 +74,11 @@ string clears a name: unlike null, it also overrides a value that --reuse-values
 {{- range list .Values.replicas .Values.replicaCount }}
 {{- if not (or (kindIs "invalid" .) (kindIs "string" .)) }}{{ $sizes = append $sizes (int .) | uniq }}{{ end }}
 {{- end }}
-{{- if gt (len $sizes) 1 }}
+{{- /* A template cannot tell the default from an explicit 3. */}}
+{{- if and (gt (len $sizes) 1) (ne (first $sizes) 3) }}
 {{- fail (printf "replicas is %d, but its alias replicaCount is %d: clear one of them with --set replicas= or --set replicaCount=" (first $sizes) (last $sizes)) }}
 {{- end }}
-{{- append $sizes 3 | first }}
+{{- prepend $sizes 3 | last }}
 {{- end }}
 
 {{/* Takes a list: the name and value of a switch that is on by default, and those of its alias. Empty if off. */}}
