@@ -13,17 +13,29 @@ const remove = `${dpkg} -r zookeeper`;
 const purge = `${dpkg} -P zookeeper`;
 /** Runs the command that the hook prints if it rejects the removal. */
 export const removeAsAdvised = `${remove} 2>advice || { sed -n 's/^zabra: first[^:]*: //p' advice | sh; ${remove}; }`;
+/** Restores the link that removing zookeeper deleted, as the installation advises. */
+export const selectConfiguration = (directory = "/etc/zookeeper/conf_example"): string =>
+  `update-alternatives --install /etc/zookeeper/conf zookeeper-conf ${directory} 50`;
+const install = `${dpkg} -i light.deb`;
+const installAsAdvised = `${install} 2>advice || { grep 'restore it: update-alternatives' advice
+  ${selectConfiguration()}; ${dpkg} --configure zabra; }`;
+/** A link that the administrator restored is also the administrator's to delete. */
+const unselect = "update-alternatives --remove zookeeper-conf /etc/zookeeper/conf_example";
 const unlessInstalled = (letter: string): string => (letter === "i" ? "c" : letter);
 
 /** Returns the commands that the dependencies allow in a state, each with the state that results. */
 function listTransitions([zabra, zookeeper, daemon]: State): [command: string, next: State][] {
   const all: [isAllowed: boolean, command: string, next: State][] = [
-    [true, `${dpkg} -i light.deb`, `i${zookeeper}${unlessInstalled(daemon)}`],
+    [true, zookeeper === "c" ? installAsAdvised : install, `i${zookeeper}${unlessInstalled(daemon)}`],
     [zabra === "i", `${dpkg} -r zabra`, `c${zookeeper}${daemon}`],
     [zabra !== "n", `${dpkg} -P zabra`, `n${zookeeper}${daemon}`],
     [zookeeper !== "i", `${dpkg} -i ${debianFile("zookeeper")}`, `${zabra}i${daemon}`],
     [zookeeper === "i" && daemon !== "i", zabra === "n" ? remove : removeAsAdvised, `${zabra}c${daemon}`],
-    [zookeeper !== "n" && daemon !== "i" && zabra === "n", purge, `nn${daemon}`],
+    [
+      zookeeper !== "n" && daemon !== "i" && zabra === "n",
+      zookeeper === "c" ? `${unselect}; ${purge}` : purge,
+      `nn${daemon}`,
+    ],
     [
       zookeeper !== "n" && daemon !== "i" && zabra !== "n",
       `if ${purge}; then exit 1; fi`,

@@ -11,7 +11,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { root } from "../deploy/image.ts";
 import { check, end } from "../ensemble/checks.ts";
-import { removeAsAdvised, runAllOrders } from "./debianOrders.ts";
+import { removeAsAdvised, runAllOrders, selectConfiguration } from "./debianOrders.ts";
 import { debianWithApache, debianWithSystemd, Machine } from "./machine.ts";
 import { eventually, run, skipFor, whyNotWith } from "./programs.ts";
 
@@ -148,6 +148,11 @@ await check("a purge deletes the hook after an interrupted installation and a do
     ${allowStarts}; test ! -e /etc/dpkg/dpkg.cfg.d/zabra; test ! -e /var/lib/zabra-package`);
 });
 
+await check("a purge leaves no trace after a downgrade and another upgrade", () =>
+  expectNoTrace(`${forbidStarts}; dpkg -i light.deb; dpkg -i earlier.deb; dpkg -i light.deb; dpkg -P zabra
+    ${allowStarts}`),
+);
+
 await check("a disabled service stays disabled after a removal and a reinstallation", async () => {
   await expect(
     `${forbidStarts}; dpkg -i light.deb; systemctl disable zookeeper; dpkg -r zabra; dpkg -i light.deb
@@ -155,6 +160,12 @@ await check("a disabled service stays disabled after a removal and a reinstallat
     /^disabled$/m,
   );
 });
+
+await check("a service with an edited copy of the unit stays enabled after a reinstallation", () =>
+  expectNoTrace(`${forbidStarts}; dpkg -i light.deb; cp /lib/systemd/system/zookeeper.service /etc/systemd/system
+    dpkg -r zabra; dpkg -i light.deb; systemctl is-enabled zookeeper
+    rm /etc/systemd/system/zookeeper.service; dpkg -P zabra; ${allowStarts}`),
+);
 
 await check("a masked service stays masked", () =>
   expectNoTrace(`systemctl mask zookeeper; dpkg -i light.deb; dpkg -P zabra
@@ -187,6 +198,27 @@ await check("an upgrade starts the server again, and leaves a disabled one alone
     `systemctl disable --now zookeeper; dpkg -i zabra.deb; ${pid}; systemctl enable --now zookeeper`,
     /^0$/m,
   );
+});
+
+await check("the service recreates a missing log directory", () =>
+  expect(
+    "rm -r /var/log/zookeeper; systemctl restart zookeeper; stat -c '%U %a' /var/log/zookeeper",
+    /^zookeeper 750$/m,
+  ),
+);
+
+await check("an upgrade fails while the data disk is not mounted, and changes no owner", async () => {
+  const unit = "/run/systemd/system/srv-zk.mount";
+  await machine.type(`systemctl stop zookeeper; mv /var/lib/zookeeper /srv/disk; mkdir /srv/zk
+    ln -s /srv/zk /var/lib/zookeeper`);
+  await expectRejected("dpkg -i zabra.deb", /\/var\/lib\/zookeeper belongs to root/);
+  // With this owner, the server could start on the mount point.
+  await machine.type(`systemctl stop zookeeper; test "$(stat -c %U /srv/zk)" = root; chown zookeeper /srv/zk
+    printf '[Mount]\\nWhat=/srv/disk\\nWhere=/srv/zk\\nOptions=bind\\n' >${unit}; systemctl daemon-reload`);
+  await expectRejected("dpkg --configure zabra", /is on \/srv\/zk, which is not mounted/);
+  await expect(`systemctl start srv-zk.mount; dpkg --configure zabra; ${zkCli} get /clean`, /^kept$/m);
+  await machine.type(`systemctl stop zookeeper srv-zk.mount; rm ${unit} /var/lib/zookeeper; rmdir /srv/zk
+    mv /srv/disk /var/lib/zookeeper; systemctl daemon-reload; systemctl start zookeeper`);
 });
 
 await check("a start fails while another server holds the port", async () => {
@@ -338,8 +370,9 @@ await check(
   async () => {
     await eventually(() => machine.type(`${zkCli} create /old of-Apache`));
     await machine.type("touch /var/lib/zookeeper/mark");
-    await expectRejected(`${install} --purge zookeeperd- zookeeper-`, /purging zookeeper would delete/);
-    await machine.type("dpkg --configure -a");
+    await expectRejected(`${install} --purge zookeeperd- zookeeper-`, /there is no \/etc\/zookeeper\/conf/);
+    await expectRejected("dpkg -P zookeeper", /purging zookeeper would delete/);
+    await machine.type(`${selectConfiguration()}; dpkg --configure -a`);
     await expect(
       `${zkCli} get /old; ${server}; ls /var/lib/zookeeper/mark`,
       /^of-Apache$/m,
@@ -350,14 +383,26 @@ await check(
 
 await bootWithApache("links");
 
-await check("the installation fails if removing zookeeper deleted the link to the data", async () => {
-  await machine.type(`systemctl stop zookeeper; echo 1 >/etc/zookeeper/conf/myid
-    sed -i 's|^dataDir=.*|dataDir=/var/lib/zookeeper|' /etc/zookeeper/conf/zoo.cfg
+await check(
+  "the installation fails if removing zookeeper deleted the link to the configuration",
+  async () => {
+    // The first dataDir is overridden, and does not exist.
+    await machine.type(`systemctl stop zookeeper; cp -aH /etc/zookeeper/conf /srv/conf; echo 1 >/srv/conf/myid
+    printf 'dataDir=/missing\\ndataDir=/var/lib/zookeeper\\n' >>/srv/conf/zoo.cfg
+    ${selectConfiguration("/srv/conf")}; install -d -o zookeeper /tmp/zookeeper
     for name in lib log; do mv /var/$name/zookeeper /srv/$name; ln -s /srv/$name /var/$name/zookeeper; done
     systemctl start zookeeper`);
-  await eventually(() => machine.type(`${zkCli} create /old of-Apache`));
-  await expectRejected(`${install} zookeeper-`, /data directory \/var\/lib\/zookeeper does not exist/);
-  await expectRejected("dpkg --configure zabra", /restore the link/);
+    await eventually(() => machine.type(`${zkCli} create /old of-Apache`));
+    await expectRejected(`${install} zookeeper-`, /there is no \/etc\/zookeeper\/conf/);
+    await machine.type(`test ! -e /etc/zookeeper/conf; ${selectConfiguration("/srv/conf")}`);
+  },
+);
+
+const missingData = /data directory \/var\/lib\/zookeeper does not exist/;
+
+await check("the installation fails if removing zookeeper deleted the link to the data", async () => {
+  await expectRejected("dpkg --configure zabra", missingData);
+  await expectRejected("dpkg --configure zabra", /dataDir of \/srv\/conf\/zoo.cfg[^]*restore the link/);
   await machine.type(`test ! -e /var/lib/zookeeper; test -z "$(pgrep -f 'QuorumPeer[M]ain')"`);
 });
 
@@ -368,6 +413,13 @@ await check("the server starts if the data and log directories are links", async
     /^of-Apache$/m,
     /^zookeeper +zabra /m,
   );
+});
+
+await check("an upgrade from the last release fails if the link to the data is missing", async () => {
+  await machine.type(`systemctl stop zookeeper; systemctl disable zookeeper; dpkg -i earlier.deb
+    rm /var/lib/zookeeper`);
+  await expectRejected("dpkg -i light.deb", missingData);
+  await machine.type("test ! -e /var/lib/zookeeper");
 });
 
 await bootWithApache("upgrade");
@@ -385,11 +437,20 @@ async function expectProtected(commands: string): Promise<void> {
 }
 
 await check("a takeover, a purge and a rollback leave no trace", async () => {
-  await machine.type(`systemctl stop zookeeper; ${forbidStarts}; touch /var/{lib,log}/zookeeper/mark`);
+  await machine.type(`systemctl stop zookeeper; ${forbidStarts}; touch /var/{lib,log}/zookeeper/mark
+    install -d -o zookeeper /tmp/zookeeper`);
   await expectNoTrace(`${install}; apt-get purge --yes zabra; apt-get install --yes zookeeperd`);
 });
 
 await check("an aborted takeover leaves no trace", () => expectNoTrace(abortInstall));
+
+await check("a purge after an interrupted upgrade restores Debian's scripts", async () => {
+  await machine.type("dpkg -i earlier.deb");
+  assert.notEqual(await machine.type(printScripts), debianScripts);
+  await machine.type("dpkg --unpack light.deb; dpkg -P zabra");
+  assert.equal(await machine.type(printScripts), debianScripts);
+  assert.equal(await machine.type("dpkg-divert --list zabra"), "");
+});
 
 await check("an aborted upgrade from the last release leaves no trace", async () => {
   await machine.type("dpkg -i earlier.deb; apt-get install --yes --reinstall zookeeper");
