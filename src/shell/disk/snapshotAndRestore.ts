@@ -17,7 +17,7 @@ import type { LiveData, LiveSnapshot, Restored } from "./liveData.ts";
 export interface RunningDataHost {
   readonly context: ServerContext;
   readonly storage: ServerStorage;
-  readonly memory: Pick<MemoryGuard, "state" | "reclaim">;
+  readonly memory: Pick<MemoryGuard, "isShortNow" | "reclaim">;
   /** Puts a restored state in place of the present one on a standalone server. */
   replaceAlone(state: RestoredState, prepared: PreparedState): Promise<void>;
   /** Passes a snapshot on to the leader, see `RestoreViaLeader.pass`. */
@@ -189,7 +189,7 @@ export class RunningData implements LiveData {
           const { core } = context.machines;
           this.#series = { digest, restored: done, core, sids: new Set([sid]), lastMs: steadyMs() };
         },
-        isShortOfMemory: () => memory.state.level !== "enough",
+        isShortOfMemory: () => memory.isShortNow(),
         replace: (state, prepared) => this.#replace(state, prepared),
       },
       pieces,

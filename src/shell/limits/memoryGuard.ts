@@ -160,6 +160,18 @@ export class MemoryGuard {
     }
   }
 
+  /**
+   * Checks the heap at once, for work that can fill it between two periodic checks. Garbage is collected
+   * before a new shortage counts.
+   */
+  isShortNow(): boolean {
+    this.stir();
+    const wasEnough = this.#level === "enough";
+    this.#look();
+    if (wasEnough && this.#level !== "enough") this.#collect(this.#host.held());
+    return this.#level !== "enough";
+  }
+
   /** Checks the heap if enough bytes came in since the last check. `bytes` is the total of all clients. */
   received(bytes: number): void {
     this.stir();

@@ -64,6 +64,15 @@ describe("MemoryGuard", () => {
     expect(texts[0]).to.match(/300 of 225 MB of the limit/);
   });
 
+  it("finds a shortage between two periodic checks, unless it is caused by garbage", () => {
+    const watched = guard();
+    expect([watched.isShortNow(), collections]).to.deep.equal([false, 0]);
+    [heap, garbage] = [95, 50];
+    expect([watched.isShortNow(), collections]).to.deep.equal([false, 1]);
+    heap = 95;
+    expect([watched.isShortNow(), watched.isShortNow(), collections]).to.deep.equal([true, true, 2]);
+  });
+
   it("looks again when something happens, after it has gone to sleep", async () => {
     const looked = async (count: number): Promise<void> => {
       while (states.length < count) await new Promise((resolve) => setTimeout(resolve, 10));
