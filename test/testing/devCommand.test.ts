@@ -2,6 +2,7 @@ import { openSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { expect } from "chai";
 import { connectClient } from "../client/nodeClient.ts";
+import { askHttp } from "../support/askHttp.ts";
 import { StartedDev } from "./startedDev.ts";
 
 describe("zabra dev", () => {
@@ -27,12 +28,13 @@ describe("zabra dev", () => {
 
   it("has a console, also while its first server is down", async () => {
     dev = await StartedDev.start(["--servers", "3"]);
-    const page = await fetch(dev.at.console);
-    expect([page.status, await page.text()]).to.satisfy(([status, text]: [number, string]) => {
-      return status === 200 && text.includes("<title>Zabra");
-    });
+    // Each request needs a new connection, because a server that stops closes those that it serves.
+    const port = Number(new URL(dev.at.console).port);
+    const page = await askHttp(port, "/");
+    expect(page.status).to.equal(200);
+    expect(page.body).to.include("<title>Zabra");
     await dev.ask("POST", "/servers/1/stop");
-    expect((await fetch(`${dev.at.console}client.js`)).status).to.equal(200);
+    expect((await askHttp(port, "/client.js")).status).to.equal(200);
   });
 
   for (const signal of ["SIGTERM", "SIGINT"] as const)
