@@ -1,5 +1,6 @@
 import { once } from "node:events";
-import { fstatSync } from "node:fs";
+import { Socket } from "node:net";
+import { isatty } from "node:tty";
 import { errorText } from "../../core/thrown.ts";
 import { DevStage, type StagedTestServer } from "../breaking/devStage.ts";
 import { openStagePort } from "../breaking/stagePort.ts";
@@ -88,14 +89,9 @@ function outputGone(): Promise<ExitCode> {
   });
 }
 
+/** Node reads a pipe through a `Socket`. `fs.Stats` cannot be used: `isFIFO()` is always false on Windows. */
 function hasOtherEnd(): boolean {
-  try {
-    const input = fstatSync(0);
-    return input.isFIFO() || input.isSocket();
-  } catch {
-    // There is no standard input at all.
-    return false;
-  }
+  return !isatty(0) && process.stdin instanceof Socket;
 }
 
 const say: MessageFirst = (message) => void process.stderr.write(`zabra: ${message}\n`);
