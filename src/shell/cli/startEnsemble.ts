@@ -7,6 +7,7 @@ import type { MemberPlan } from "../breaking/memberProcess.ts";
 import { openStagePort } from "../breaking/stagePort.ts";
 import { escapedPath } from "../config/correctedPath.ts";
 import { ExitCode } from "../exitCodes.ts";
+import { checkPortOverlap } from "../net/portGuard.ts";
 import { handleHangup, stopSignals } from "./signals.ts";
 import { clearTimeout, delay, setTimeout } from "../../node/realTime.ts";
 
@@ -135,9 +136,10 @@ function urlOfConsole(port: number): string {
 
 /** Returns the system's error code for listening on a port, or null if that works. */
 export async function refusalOf(port: number, host: string): Promise<string | null> {
-  const server = createServer().listen(port, host);
+  const server = createServer();
   try {
-    await once(server, "listening");
+    await checkPortOverlap(host, port);
+    await once(server.listen(port, host), "listening");
   } catch (error) {
     return (error as NodeJS.ErrnoException).code ?? "";
   }

@@ -1,7 +1,8 @@
 import type { EventEmitter } from "node:events";
-import type { AddressInfo } from "node:net";
+import { Server, type AddressInfo } from "node:net";
 import { errorCode } from "../../core/thrown.ts";
 import { addressesToListenOn } from "./hostAddresses.ts";
+import { checkPortOverlap } from "./portGuard.ts";
 
 /** Address and port to listen on. */
 export interface PortPlace {
@@ -81,10 +82,13 @@ export class PortListener {
     const absent: unknown[] = [];
     const leftOut: string[] = [];
     for (const host of hosts) {
-      if (this.#isClosed) break;
       const server = this.#make();
       try {
-        await bind(server, { port: this.address?.port ?? port, backlog, host: host ?? undefined });
+        const wanted = this.address?.port ?? port;
+        // The in-memory network of test servers uses no system port.
+        if (server instanceof Server) await checkPortOverlap(host, wanted);
+        if (this.#isClosed) break;
+        await bind(server, { port: wanted, backlog, host: host ?? undefined });
       } catch (error) {
         if (port !== 0 && host === spareHost && errorCode(error) === "EADDRINUSE") {
           this.#events.leftOut(

@@ -1,6 +1,7 @@
 import { once } from "node:events";
 import { createServer, isIP, type Socket } from "node:net";
 import { isWildcard, listenHost } from "../../shell/config/listenAddress.ts";
+import { checkPortOverlap } from "../../shell/net/portGuard.ts";
 
 /**
  * A port for HTTP, of the control or of the console. What answers there is loaded with the first connection,
@@ -26,7 +27,9 @@ export class LatePort {
 
   /** Begins to listen. Rejects if the port cannot be bound. */
   async open(): Promise<void> {
-    this.#listener.listen({ port: this.#port, host: listenHost(this.#host) ?? undefined });
+    const host = listenHost(this.#host);
+    await checkPortOverlap(host, this.#port);
+    this.#listener.listen({ port: this.#port, host: host ?? undefined });
     await once(this.#listener, "listening");
   }
 

@@ -10,6 +10,7 @@ import { httpStatusOf, ZabraError } from "../../core/zabraError.ts";
 import { pageFileNames, sendPageFile, sendPageJson } from "../../shell/console/consoleFiles.ts";
 import { isLoopbackHost, isSecret, refuseWebSocket } from "../../shell/console/ownPages.ts";
 import { sendText } from "../../shell/http/httpRoutes.ts";
+import { checkPortOverlap } from "../../shell/net/portGuard.ts";
 import { relayBytesMax, SessionRelay } from "./sessionRelay.ts";
 import type { ShownEnsemble } from "./shownEnsemble.ts";
 
@@ -47,10 +48,13 @@ export class GatewayPort {
 
   /** Listens on the loopback. Resolves with the address of the first page. Rejects with a `ZabraError`. */
   async open(port: number): Promise<string> {
-    await once(this.#http.listen(port, "127.0.0.1"), "listening").catch((error: unknown) => {
+    try {
+      await checkPortOverlap("127.0.0.1", port);
+      await once(this.#http.listen(port, "127.0.0.1"), "listening");
+    } catch (error) {
       const why = errorCode(error) === "EADDRINUSE" ? "is taken" : `cannot be opened (${errorCode(error)})`;
       throw new ZabraError(`port ${port} ${why}`, "choose another one with --port", { code: "FAILED" });
-    });
+    }
     const address = this.#http.address();
     return `http://127.0.0.1:${typeof address === "object" ? address?.port : port}/${this.#secret}/1/`;
   }

@@ -1,9 +1,11 @@
+import { once } from "node:events";
 import { createServer } from "node:net";
 import { join } from "node:path";
 import { errorCode } from "../../core/thrown.ts";
 import { portClaims } from "../../shell/config/configuredPorts.ts";
 import type { ServerConfig } from "../../shell/config/serverConfig.ts";
 import { addressesToListenOn } from "../../shell/net/hostAddresses.ts";
+import { checkPortOverlap } from "../../shell/net/portGuard.ts";
 import type { Finding } from "./diagnosis.ts";
 
 /** Finds ports of a server that other programs use. The server must not run. */
@@ -21,7 +23,7 @@ export async function portFindings(config: ServerConfig): Promise<Finding[]> {
       cause: `${setting}: another program uses port ${port}`,
       loss: "nothing",
       next:
-        `see who it is, and stop it or choose another port: ss -ltnp 'sport = :${port}'` +
+        `see who it is, and stop it or choose another port: ${formatListenerCommand(port)}` +
         (/server\.\d+=/.test(setting) && ensemble !== null
           ? `; if it is another member, both have the myid ${ensemble.sid}: correct ${join(disk.dataDir, "myid")} of one`
           : ""),
@@ -31,12 +33,21 @@ export async function portFindings(config: ServerConfig): Promise<Finding[]> {
 }
 
 /** Listens for a moment, as the server would. */
-function isInUse(address: string | null, port: number): Promise<boolean> {
+async function isInUse(address: string | null, port: number): Promise<boolean> {
   const server = createServer((socket) => socket.destroy());
-  return new Promise((resolve) => {
-    server.once("error", (error) => resolve(errorCode(error) === "EADDRINUSE"));
-    server.listen({ host: address ?? undefined, port, exclusive: true }, () =>
-      server.close(() => resolve(false)),
-    );
-  });
+  try {
+    await checkPortOverlap(address, port);
+    await once(server.listen({ host: address ?? undefined, port, exclusive: true }), "listening");
+  } catch (error) {
+    return errorCode(error) === "EADDRINUSE";
+  }
+  await once(server.close(), "close");
+  return false;
+}
+
+function formatListenerCommand(port: number): string {
+  if (process.platform === "linux") return `ss -ltnp 'sport = :${port}'`;
+  return process.platform === "win32"
+    ? `netstat -ano | findstr :${port}`
+    : `lsof -nP -iTCP:${port} -sTCP:LISTEN`;
 }

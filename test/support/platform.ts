@@ -1,0 +1,66 @@
+import { existsSync, mkdtempSync, rmSync, symlinkSync } from "node:fs";
+import { createServer } from "node:net";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+
+const isPosix = process.platform !== "win32";
+
+/** What some tests need and some systems lack: whether this system has it, and its description. */
+const features = {
+  linux: [process.platform === "linux" && existsSync("/proc/self"), "Linux and its /proc"],
+  posix: [isPosix, "a POSIX system: its shell, tools, special files or error codes"],
+  signals: [isPosix, "POSIX signals"],
+  fileModes: [isPosix, "POSIX file modes and owners"],
+  symlinks: [isPosix || canCreateSymlinks(), "permission to create symbolic links"],
+  ipv6: [await canListenOn("::1"), "IPv6 on the loopback interface"],
+  loopbackRange: [await canListenOn("127.0.0.2"), "loopback addresses other than 127.0.0.1"],
+} as const;
+
+type Feature = keyof typeof features;
+
+export function hasFeature(feature: Feature): boolean {
+  return features[feature][0];
+}
+
+/** Skips the test, or the whole suite if called in `before`, and prints why, unless all features exist. */
+export function skipUnless(context: Mocha.Context, ...needed: readonly Feature[]): void {
+  const missing = needed.find((feature) => !hasFeature(feature));
+  if (missing === undefined) return;
+  const { test } = context;
+  const title = (test?.type === "test" ? test : test?.parent)?.fullTitle();
+  process.stdout.write(`skipped: ${title}: needs ${features[missing][1]}\n`);
+  context.skip();
+}
+
+/** Runs `action` while `process.platform` names another system. */
+export async function withPlatform<T>(platform: NodeJS.Platform, action: () => Promise<T>): Promise<T> {
+  const actual = process.platform;
+  Object.defineProperty(process, "platform", { value: platform });
+  try {
+    return await action();
+  } finally {
+    Object.defineProperty(process, "platform", { value: actual });
+  }
+}
+
+/** Windows allows them only to administrators and in Developer Mode. */
+function canCreateSymlinks(): boolean {
+  const directory = mkdtempSync(join(tmpdir(), "zabra-symlink-"));
+  try {
+    symlinkSync(directory, join(directory, "link"));
+    return existsSync(join(directory, "link"));
+  } catch {
+    return false;
+  } finally {
+    rmSync(directory, { recursive: true, force: true });
+  }
+}
+
+/** macOS reports 127.0.0.1/8 but has only one address, so the list of interfaces is not enough. */
+function canListenOn(address: string): Promise<boolean> {
+  const server = createServer();
+  return new Promise((resolve) => {
+    server.once("error", () => resolve(false));
+    server.listen(0, address, () => server.close(() => resolve(true)));
+  });
+}
