@@ -16,6 +16,10 @@ const install = {
     "Kerberos needs the library libgssapi_krb5",
     "install it: apt-get install libgssapi-krb5-2 (Debian, Ubuntu), or dnf install krb5-libs (Red Hat, Fedora)",
   ],
+  linux: [
+    "Kerberos is supported only on Linux, with the MIT Kerberos library",
+    "run Zabra on Linux or in a container, or use DIGEST-MD5 or TLS client certificates",
+  ],
 };
 
 /** Says what is missing for any call, and how to install it. `reason` has the words of the system, if any. */

@@ -10,12 +10,12 @@ import { GssLibrary, type GssReply, type GssRequest, type Koffi } from "./gssLib
 export const waitingCallsMax = 20_000;
 
 /** Names of MIT Kerberos's library. */
-const libraryNames = ["libgssapi_krb5.so.2", "libgssapi_krb5.so", "libgssapi_krb5.dylib"];
+const libraryNames = ["libgssapi_krb5.so.2", "libgssapi_krb5.so"];
 
 /** What became of a call. `missing` names what has to be installed. */
 export type GssOutcome =
   | { readonly ok: true; readonly reply: GssReply }
-  | { readonly ok: false; readonly reason: string; readonly missing?: "koffi" | "library" };
+  | { readonly ok: false; readonly reason: string; readonly missing?: "koffi" | "library" | "linux" };
 
 interface Job {
   readonly request: GssRequest;
@@ -83,7 +83,12 @@ export class GssThread {
       eval: true,
       // The options of the process may name modules that a worker cannot load.
       execArgv: [],
-      workerData: { koffi: findKoffi(), libraryNames, environment: this.#environment },
+      workerData: {
+        koffi: findKoffi(),
+        libraryNames,
+        platform: process.platform,
+        environment: this.#environment,
+      },
     });
     worker.on("message", (outcome: GssOutcome) => this.#finished(outcome));
     worker.on("error", (error) => this.#finished({ ok: false, reason: error.message }));
@@ -131,7 +136,7 @@ function findKoffi(): string | null {
  */
 function endAtOnce(exitCode: number): void {
   const path = findKoffi();
-  if (path === null) return;
+  if (path === null || process.platform !== "linux") return;
   const koffi: { load(library: null): { func(definition: string): (code: number) => void } } = createRequire(
     import.meta.url,
   )(path);
@@ -147,12 +152,15 @@ function serveCalls(load: NodeJS.Require, Library: typeof GssLibrary): void {
   const found: {
     readonly koffi: string | null;
     readonly libraryNames: readonly string[];
+    readonly platform: string;
     readonly environment: Readonly<Record<string, string>>;
   } = workerData;
   let library: GssLibrary | null = null;
   const textOf = (error: unknown): string =>
     typeof error === "object" && error !== null && "message" in error ? String(error.message) : String(error);
   const open = (): GssOutcome | null => {
+    // macOS has Heimdal and Windows has SSPI. Neither has the MIT extensions that the library calls.
+    if (found.platform !== "linux") return { ok: false, reason: "", missing: "linux" };
     let koffi: Koffi;
     try {
       koffi = load(found.koffi ?? "koffi");

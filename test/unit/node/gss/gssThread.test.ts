@@ -1,5 +1,8 @@
 import { expect } from "chai";
+import { errorText } from "../../../../src/core/thrown.ts";
+import { GssLogins } from "../../../../src/node/gss/gssLogins.ts";
 import { GssThread, waitingCallsMax, type GssOutcome } from "../../../../src/node/gss/gssThread.ts";
+import { withPlatform } from "../../../support/platform.ts";
 
 describe("the thread for calls of the GSSAPI", () => {
   it("fails a call whose client has left before its turn, so that the server can forget the client", async () => {
@@ -12,6 +15,18 @@ describe("the thread for calls of the GSSAPI", () => {
     expect(outcome).to.deep.equal({ ok: false, reason: "the other end has left" });
     await first;
     thread.close();
+  });
+
+  it("fails at startup on a platform other than Linux", async () => {
+    const login = {
+      principal: "zookeeper/zk1",
+      usesKeyTab: true,
+      keyTab: "zabra.keytab",
+      usesTicketCache: false,
+      ticketCache: null,
+    };
+    const error = await withPlatform("darwin", () => GssLogins.open("accept", login, {})).catch(errorText);
+    expect(error).to.include("Kerberos is supported only on Linux, with the MIT Kerberos library");
   });
 
   it("refuses calls when too many wait, but forgets each login that is over", async () => {
