@@ -88,7 +88,9 @@ export function checkWriteAccess({ disk, source }: ServerConfig, access = access
     const where = `${source.effective.get(key)?.origin ?? key}: ${key}=${folder}`;
     const wanted = resolve(folder, "version-2");
     let path = wanted;
-    while (statSync(path, { throwIfNoEntry: false }) === undefined) path = dirname(path);
+    // On Windows, even the root can be missing: a drive letter that is not assigned.
+    while (statSync(path, { throwIfNoEntry: false }) === undefined && dirname(path) !== path)
+      path = dirname(path);
     try {
       access(path, constants.R_OK | constants.W_OK | constants.X_OK);
     } catch (error) {

@@ -1,5 +1,5 @@
 import { open } from "node:fs";
-import { rename, unlink } from "node:fs/promises";
+import { rename as renameOnce, unlink } from "node:fs/promises";
 import { promisify } from "node:util";
 import { delay } from "../../node/realTime.ts";
 import { hasCode, type OpenMode } from "../../core/storage/fileSystem.ts";
@@ -13,7 +13,7 @@ export interface FileCalls {
 }
 
 const openFile = promisify(open);
-const nodeCalls: FileCalls = { open: (path, mode) => openFile(path, mode), rename, unlink };
+const nodeCalls: FileCalls = { open: (path, mode) => openFile(path, mode), rename: renameOnce, unlink };
 
 /** Error codes while the process, or the whole system, has too many files open. */
 const tooManyCodes = ["EMFILE", "ENFILE"];
@@ -32,6 +32,11 @@ export function fileCalls(platform: string = process.platform, calls: FileCalls 
     ...others,
     open: (path, mode, waits) => patiently(() => openOnce(path, mode), tooManyCodes, tooManyTriesMax, waits),
   };
+}
+
+/** Like `fs.rename`, but retries on Windows, where virus scanners open files right after they are written. */
+export function rename(from: string, to: string): Promise<void> {
+  return fileCalls().rename(from, to);
 }
 
 function windowsCalls(calls: FileCalls): FileCalls {

@@ -1,11 +1,12 @@
 import { randomUUID } from "node:crypto";
-import { readdir, rename, rm } from "node:fs/promises";
+import { readdir, rm } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { hasCode } from "../../core/storage/fileSystem.ts";
 import { errorText } from "../../core/thrown.ts";
 import { groupHistories, hasData, type History, type RecordedBackup } from "../transfer/backupHistories.ts";
 import { matchesChecksum } from "../transfer/backupIntegrity.ts";
 import { isToCome, type NamedBackup } from "../transfer/backupNames.ts";
+import { rename } from "../../shell/disk/windowsFileCalls.ts";
 
 /** Which backups stay. Each of the two rules keeps what it names; without any, all of them stay. */
 export interface Retention {

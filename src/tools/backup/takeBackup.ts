@@ -1,5 +1,5 @@
 import { createWriteStream, existsSync } from "node:fs";
-import { chmod, mkdir, rename, rm, stat } from "node:fs/promises";
+import { chmod, mkdir, rm, stat } from "node:fs/promises";
 import { basename, join } from "node:path";
 import { Readable } from "node:stream";
 import { pipeline } from "node:stream/promises";
@@ -26,6 +26,7 @@ import { formatDeleteCommand } from "./manageBackups.ts";
 import { findExpendable, finishRemovals } from "./removeOld.ts";
 import { syncFile } from "../transfer/syncFile.ts";
 import { beginFolder, lockParent, removeUnfinished } from "./unfinished.ts";
+import { rename } from "../../shell/disk/windowsFileCalls.ts";
 
 export interface BackupForm {
   /** The folder that gets a folder for each backup. */

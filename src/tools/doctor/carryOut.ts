@@ -1,6 +1,6 @@
 import { syncFile } from "../transfer/syncFile.ts";
 import { constants, existsSync } from "node:fs";
-import { chown, copyFile, mkdir, rename, stat, writeFile } from "node:fs/promises";
+import { chown, copyFile, mkdir, stat, writeFile } from "node:fs/promises";
 import { basename, dirname, join } from "node:path";
 import { keptFolderName } from "../../core/storage/keepDamaged.ts";
 import { errorText } from "../../core/thrown.ts";
@@ -9,6 +9,7 @@ import { FolderLock } from "../../shell/disk/folderLock.ts";
 import { syncFolder } from "../../node/folderSync.ts";
 import type { DataPlace } from "./dataPlace.ts";
 import type { RepairStep } from "./rehearseStart.ts";
+import { rename } from "../../shell/disk/windowsFileCalls.ts";
 
 /**
  * Carries out the steps of a repair while no server can use the folders. Every file that changes is kept in a

@@ -71,6 +71,7 @@ function readAs(path: string, words: string): string {
       if (uid === process.getuid?.()) return `chmod u+rwx ${shellWord(at)}`;
       return `look as its owner: sudo ${uid === 0 ? "" : `-u '#${uid}' `}zabra doctor ${words}`;
     } catch {
+      if (dirname(at) === at) return `check that ${at} is connected and readable`;
       at = dirname(at);
     }
 }

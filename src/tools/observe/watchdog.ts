@@ -29,7 +29,11 @@ export class Watchdog {
   #start(): ChildProcess {
     const words = [...process.execArgv, ...programWords(), "observe", watchdogWord];
     // In a group of its own, so that it goes on when the whole group is stopped, as by Ctrl-Z.
-    const child = spawn(process.execPath, words, { detached: true, stdio: ["pipe", "pipe", "inherit"] });
+    const child = spawn(process.execPath, words, {
+      detached: true,
+      windowsHide: true,
+      stdio: ["pipe", "pipe", "inherit"],
+    });
     child.on("error", () => undefined);
     child.stdin.on("error", () => undefined);
     child.stdout.on("data", () => (this.#missed = 0));

@@ -107,7 +107,8 @@ const cp: CliCommand = {
       // The program ends by the signal, as it does without a copy.
       if (stop.signal.aborted) {
         await flushOutput(stopFlushTimeoutMs);
-        process.kill(process.pid, String(stop.signal.reason));
+        // Windows can deliver SIGBREAK, but cannot send it.
+        process.kill(process.pid, stop.signal.reason === "SIGBREAK" ? "SIGINT" : String(stop.signal.reason));
       }
     }
     const copied = countOf(copy);

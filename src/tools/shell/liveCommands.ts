@@ -10,6 +10,7 @@ import { eventSentence } from "./cliWatches.ts";
 
 const lineEnd = 10;
 const fileNameMax = 100;
+const defaultEditor = process.platform === "win32" ? "notepad" : "vi";
 
 const watch: CliCommand = {
   usage: "path # prints what happens there and below until Ctrl-C",
@@ -38,7 +39,10 @@ const watch: CliCommand = {
 function runEditor(editor: string, file: string): Promise<void> {
   return new Promise((resolve, reject) => {
     // The variable may have options, as in `code --wait`.
-    const child = spawn("/bin/sh", ["-c", `${editor} "$1"`, "sh", file], { stdio: "inherit" });
+    const child =
+      process.platform === "win32"
+        ? spawn(`${editor} "${file}"`, { shell: true, stdio: "inherit" })
+        : spawn("/bin/sh", ["-c", `${editor} "$1"`, "sh", file], { stdio: "inherit" });
     child.on("error", reject);
     child.on("exit", (code) =>
       code === 0 ? resolve() : reject(new CliError(`${editor} has failed, so nothing was written`)),
@@ -63,7 +67,7 @@ const edit: CliCommand = {
     let isKept = false;
     try {
       writeFileSync(file, text, { mode: 0o600 });
-      const editor = process.env["VISUAL"] ?? process.env["EDITOR"] ?? "vi";
+      const editor = process.env["VISUAL"] ?? process.env["EDITOR"] ?? defaultEditor;
       await lendTerminal(() => runEditor(editor, file));
       // Bytes, because an editor may save another encoding than UTF-8.
       const edited = readFileSync(file);

@@ -1,12 +1,13 @@
 import { createHash, randomUUID } from "node:crypto";
 import { createReadStream, readFileSync } from "node:fs";
-import { readdir, rename, rm, stat, writeFile } from "node:fs/promises";
+import { readdir, rm, stat, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { formatHex, parseHex } from "../../../protocol/longs.ts";
 import { logZxid, snapshotZxid } from "../../core/storage/fileNames.ts";
 import { isError } from "../../core/thrown.ts";
 import type { Fingerprint, Mark } from "./fingerprint.ts";
 import { syncFile } from "./syncFile.ts";
+import { rename } from "../../shell/disk/windowsFileCalls.ts";
 
 /** The content of `backup.json`, beside a backup's `version-2`. Nothing in it depends on a correct clock. */
 export interface BackupRecord extends Fingerprint {

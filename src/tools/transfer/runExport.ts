@@ -1,6 +1,6 @@
 import { randomUUID } from "node:crypto";
 import { createWriteStream } from "node:fs";
-import { realpath, rename, rm, stat } from "node:fs/promises";
+import { realpath, rm, stat } from "node:fs/promises";
 import { Readable } from "node:stream";
 import { pipeline } from "node:stream/promises";
 import { parseConnectStringOrSrv } from "../../client/connectString.ts";
@@ -22,6 +22,7 @@ import { momentOf, checkedPath, readToolWords, refuseChroot, stopSignal } from "
 import { countText, sayProgress, withProgress } from "./progressLine.ts";
 import { readServer, wantBelow } from "./readServer.ts";
 import { nodeCodec } from "./nodeCodec.ts";
+import { rename } from "../../shell/disk/windowsFileCalls.ts";
 
 const help = `Usage: zabra export [<source>] [options]
 
