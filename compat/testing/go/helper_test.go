@@ -2,6 +2,8 @@ package example
 
 import (
 	"fmt"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -156,6 +158,31 @@ func TestHelperKeepsSpacesApart(t *testing.T) {
 	if theirs.Tree("/")["/a"] != "one" || len(ours.Sessions()) != 0 || delayed.Hits()[0].Path != "/a" {
 		t.Fatal(theirs.Tree("/"), ours.Sessions(), delayed.Hits())
 	}
+}
+
+// writeScript returns a script whose path has a space and backslashes.
+func writeScript(t *testing.T, body string) string {
+	script := filepath.Join(t.TempDir(), `My Tools\new\zabra`)
+	if err := os.WriteFile(script, []byte("#!/bin/sh\n"+body+"\n"), 0o755); err != nil {
+		t.Fatal(err)
+	}
+	return script
+}
+
+func TestHelperKeepsSpacesAndBackslashesInTheCommand(t *testing.T) {
+	script := writeScript(t, "exec "+os.Getenv("ZABRA")+` "$@"`)
+	for _, command := range []string{script, `sh "` + script + `"`} {
+		t.Setenv("ZABRA", command)
+		if tree := zabraserver.Start(t).Tree("/"); len(tree) != 0 {
+			t.Fatal(tree)
+		}
+	}
+}
+
+// The cleanup of this test returns only if the helper kills the script.
+func TestHelperKillsAnUnresponsiveServer(t *testing.T) {
+	t.Setenv("ZABRA", writeScript(t, os.Getenv("ZABRA")+` "$@"; kill -STOP $$`))
+	zabraserver.Start(t)
 }
 
 func TestHelperPartsServersSilently(t *testing.T) {

@@ -5,6 +5,8 @@ import static org.junit.jupiter.api.Assertions.assertNull;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.BlockingQueue;
@@ -18,6 +20,7 @@ import org.apache.zookeeper.KeeperException.ConnectionLossException;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
+import org.junit.jupiter.api.io.TempDir;
 import zabra.ZabraServer;
 
 /** The acts of docs/testing/ZabraServer.java, as Curator feels them. */
@@ -126,6 +129,52 @@ class HelperTest {
       assertEquals("/here", delayed.hits().get(0).get("path"));
       client.close();
     }
+  }
+
+  /** A JVM cannot change its environment, so tests of ZABRA run this class in a second JVM. */
+  static class StartAndStop {
+    public static void main(String[] args) throws Exception {
+      // The JDK reads this property when it starts its first process.
+      new ProcessBuilder("true").start().waitFor();
+      System.setProperty("os.name", args[0]);
+      new ZabraServer().start().close();
+    }
+  }
+
+  private static void startAndStop(String command, String system) throws Exception {
+    var builder = new ProcessBuilder("java", "-cp", System.getProperty("java.class.path"), StartAndStop.class.getName(), system);
+    builder.environment().put("ZABRA", command);
+    Process jvm = builder.inheritIO().start();
+    try {
+      assertTrue(jvm.waitFor(60, TimeUnit.SECONDS));
+      assertEquals(0, jvm.exitValue());
+    } finally {
+      jvm.destroyForcibly();
+    }
+  }
+
+  private static Path writeScript(Path file, String lastLine) throws Exception {
+    Files.writeString(file, "#!/bin/sh\n" + System.getenv("ZABRA") + " \"$@\"\n" + lastLine + "\n");
+    assertTrue(file.toFile().setExecutable(true));
+    return file;
+  }
+
+  @Test
+  void theCommandKeepsSpacesAndBackslashes(@TempDir Path directory) throws Exception {
+    Path script = writeScript(directory.resolve("My Tools\\new\\zabra"), "");
+    startAndStop(script.toString(), "Linux");
+    startAndStop("sh \"" + script + "\"", "Linux");
+  }
+
+  @Test
+  void aCmdFileIsFoundOnWindows(@TempDir Path directory) throws Exception {
+    writeScript(directory.resolve("zabra.cmd"), "");
+    startAndStop("\"" + directory.resolve("zabra") + "\"", "Windows 11");
+  }
+
+  @Test
+  void anUnresponsiveServerIsKilled(@TempDir Path directory) throws Exception {
+    startAndStop(writeScript(directory.resolve("zabra"), "kill -STOP $$").toString(), "Linux");
   }
 
   @Test

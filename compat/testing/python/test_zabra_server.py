@@ -1,4 +1,5 @@
 """Each act of docs/testing/zabra_server.py, as kazoo feels it."""
+import os
 import queue
 import signal
 import subprocess
@@ -126,6 +127,22 @@ def test_the_server_ends_with_a_killed_test_run():
     assert gone.get(timeout=10) == KazooState.SUSPENDED
     client.stop()
     client.close()
+
+
+@pytest.mark.parametrize("template", ["%s", 'sh "%s"', "sh '%s'"])
+def test_the_command_keeps_spaces_and_backslashes(template, tmp_path, monkeypatch):
+    script = tmp_path / "My Tools\\new\\zabra"
+    script.write_text('#!/bin/sh\nexec %s "$@"\n' % os.environ["ZABRA"])
+    script.chmod(0o755)
+    monkeypatch.setenv("ZABRA", template % script)
+    with ZabraServer() as server:
+        assert server.tree() == {}
+
+
+def test_an_unresponsive_server_is_killed():
+    with ZabraServer() as server:
+        server._process.send_signal(signal.SIGSTOP)
+    assert server._process.returncode == -signal.SIGKILL
 
 
 def test_spaces_keep_apart():
