@@ -242,9 +242,6 @@ const raiseBytesAtOnce = 400_000;
  */
 export type Lock = (path: string, acl: readonly ACL[]) => void;
 
-/** Nobody but a super user creates children there. */
-const lockedAcl: ACL[] = [{ perms: Perms.READ, id: { scheme: "world", id: "anyone" } }];
-
 /**
  * Yields the operations of changes, those in one array for one transaction. An ACL needs a request of its
  * own, so it has none.
@@ -306,7 +303,10 @@ function* raiseOps(
   if (created !== null) {
     const isLocked = atOnce < count && lock !== null;
     if (isLocked) lock(path, aclOf(created.znode));
-    const acl = isLocked ? lockedAcl : undefined;
+    // Only a superuser may create children, and only those may read who also may in the end.
+    const acl = isLocked
+      ? aclOf(created.znode).map(({ perms, id }) => ({ perms: perms & Perms.READ, id }))
+      : undefined;
     // Clients must not find the new znode before its number is right.
     if (atOnce === 0) yield* creation(created, acl);
     else yield [createOf(created, acl), ...Array.from({ length: atOnce }, () => pair).flat()];

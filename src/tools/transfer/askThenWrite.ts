@@ -12,6 +12,7 @@ import { ExitCode } from "../../shell/exitCodes.ts";
 import { setImmediate } from "../../node/realTime.ts";
 import { AgreedChanges, ChangeTally } from "./changeTally.ts";
 import { explainRefusal } from "./explainRefusal.ts";
+import { planInterimAcls } from "./interimAcls.ts";
 import { countText, withProgress } from "./progressLine.ts";
 import { writeChanges } from "./writeChanges.ts";
 
@@ -66,6 +67,11 @@ export async function askThenWrite(
     say(tally.hasUnseen ? adviceOnKinds(wanted) : "nothing to change");
     return ExitCode.EXECUTION_FINISHED;
   }
+  if (tally.raiseBytes >= 100e6)
+    say(
+      `advancing the sequence counters writes about ${(tally.raiseBytes / 1e9).toFixed(1)} GB of ` +
+        "transaction logs on each server, which needs that much free disk space",
+    );
   checkRaises(tally, options.raisesMax);
   if (!yes && !(await ask("nothing has changed"))) return ExitCode.UNEXPECTED_ERROR;
   const agreed = new AgreedChanges();
@@ -73,7 +79,8 @@ export async function askThenWrite(
   for (let plan = 1; !tally.isEmpty; plan++) {
     const steps = room === "needed" ? roomFor(wanted, present) : (tally.kept ?? changes());
     try {
-      await withProgress("writing", () => writeChanges(zk, steps, signal));
+      const interim = await planInterimAcls(zk, tally.aclsToRestrict, present);
+      await withProgress("writing", () => writeChanges(zk, steps, signal, interim));
       if (room !== "needed") break;
       room = "made";
     } catch (error) {

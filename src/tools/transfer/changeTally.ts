@@ -7,6 +7,8 @@ import { countText } from "./progressLine.ts";
 /** Paths of each kind that are shown. */
 const shownMax = 5;
 
+export type AclChange = Extract<Change, { kind: "acl" }>;
+
 type Kind = keyof typeof lineByKind;
 
 /** Changes that are kept. More are compared again when they are written. */
@@ -14,11 +16,17 @@ const keptMax = 100_000;
 /** Time after which the session and others have their turn. */
 const sliceMs = 50;
 
+/** Measured log size of creating or deleting a temporary child, without its parent's path. */
+const raiseOverheadBytes = 32;
+
 /** Counts changes, and keeps the first paths of each kind. */
 export class ChangeTally {
   readonly #counts = new Map<Kind, number>();
   readonly #paths = new Map<Kind, string[]>();
   #kept: Change[] | null = [];
+  readonly #aclChanges: AclChange[] = [];
+  /** Estimated size of the transaction log for `raises`, on each server. */
+  raiseBytes = 0;
   /** Sequence numbers that are taken, and the znode that needs most of them. */
   raises = 0;
   highestRaise: { readonly path: string; readonly count: number } = { path: "", count: 0 };
@@ -44,7 +52,9 @@ export class ChangeTally {
     if (count < shownMax) this.#paths.get(kind)?.push(path);
     this.#kept?.push(change);
     if ((this.#kept?.length ?? 0) > keptMax) this.#kept = null;
+    if (change.kind === "acl") this.#aclChanges.push(change);
     if (change.kind !== "raise") return;
+    this.raiseBytes += change.count * 2 * (Buffer.byteLength(path) + raiseOverheadBytes);
     this.raises += change.count;
     if (change.count > this.highestRaise.count) this.highestRaise = change;
   }
@@ -52,6 +62,11 @@ export class ChangeTally {
   /** All changes, or null if they are too many. */
   get kept(): readonly Change[] | null {
     return this.#kept;
+  }
+
+  /** The ACL changes, unless the plan writes no data or znode that the previous ACLs could expose. */
+  get aclsToRestrict(): readonly AclChange[] {
+    return this.#counts.has("create") || this.#counts.has("set") ? this.#aclChanges : [];
   }
 
   /** Whether there is nothing to write. */

@@ -27,10 +27,15 @@ export async function ask<Type extends AskedType>(
 
 /** Tells whether ACLs do not count for a session. False if the server is too old to tell. */
 export async function isSuperUser(zk: ZooKeeper): Promise<boolean> {
+  return (await readSchemes(zk)).includes("super");
+}
+
+/** Returns the schemes of a session's identities. Empty if the server is too old to report them. */
+export async function readSchemes(zk: ZooKeeper): Promise<string[]> {
   try {
-    return (await zk.whoAmI()).some(({ scheme }) => scheme === "super");
+    return (await zk.whoAmI()).map(({ scheme }) => scheme);
   } catch (error) {
-    if (error instanceof UnimplementedError) return false;
+    if (error instanceof UnimplementedError) return [];
     throw error;
   }
 }

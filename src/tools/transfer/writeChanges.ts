@@ -4,6 +4,7 @@ import type { ZooKeeper } from "../../client/zooKeeper.ts";
 import { throwRefusal } from "../../client/multiForm.ts";
 import { opBatches } from "../../core/changes/opBatches.ts";
 import { opsOf, requestBytesMax, type Change, type Lock } from "../../core/changes/treeChanges.ts";
+import type { AclChange } from "./changeTally.ts";
 import { ask, isSuperUser } from "./readServer.ts";
 import { countText, sayProgress } from "./progressLine.ts";
 
@@ -11,18 +12,25 @@ import { countText, sayProgress } from "./progressLine.ts";
 const transactionsMax = 4;
 const aclsMax = 256;
 
-type AclChange = Extract<Change, { kind: "acl" }>;
-
 /**
  * Writes changes by ordinary transactions, as few as servers accept. Rejects with the `ZooKeeperError` of the
  * first one that is refused, when those on their way have their answers.
  * ACLs come last, because they may forbid what comes before.
+ *
+ * @param interimAcls Are set before anything else is written.
  */
 export async function writeChanges(
   zk: ZooKeeper,
   changes: Iterable<Change>,
   signal?: AbortSignal,
+  interimAcls: readonly AclChange[] = [],
 ): Promise<void> {
+  const versions = new Map<string, number>();
+  const setAcl = async ({ path, acl, version }: AclChange): Promise<void> => {
+    await ask(zk, OpCode.setACL, path, { path, acl: [...acl], version: versions.get(path) ?? version });
+    versions.set(path, (version + 1) | 0);
+  };
+  await inLanes(interimAcls, aclsMax, signal, setAcl);
   let written = 0;
   const acls: AclChange[] = [];
   function* withoutAcls(): Generator<Change, undefined> {
@@ -38,9 +46,7 @@ export async function writeChanges(
     written += ops.length;
     sayProgress(`${countText(written)} operations done`);
   });
-  await inLanes(acls, aclsMax, signal, async ({ path, acl, version }) => {
-    await ask(zk, OpCode.setACL, path, { path, acl: [...acl], version });
-  });
+  await inLanes(acls, aclsMax, signal, setAcl);
 }
 
 async function write(zk: ZooKeeper, ops: MultiRequestOp[]): Promise<void> {

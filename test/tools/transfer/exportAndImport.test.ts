@@ -244,6 +244,7 @@ describe("zabra export and zabra import", function () {
     expect(refused.code).to.equal(1);
     expect(refused.stderr).to.include("rise by 2,000,000 in all, most of it below /queue");
     expect(refused.stderr).to.include("--sequence-max 2000000").and.include("up to 2 min of writes");
+    expect(refused.stderr).to.include("about 0.2 GB of transaction logs on each server");
     expect(await zk.children("/")).to.deep.equal(["app", "zookeeper"]);
     writeFileSync(file, '{"path":"/app/new/deep","data":"x"}\n');
     expect((await importFile()).code).to.equal(0);
