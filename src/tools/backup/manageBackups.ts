@@ -127,6 +127,7 @@ async function verifyNewest({ backups }: Catalog): Promise<Set<string>> {
     if (record.isEmpty) throw new Error(`${folder} is empty`);
     if (!record.isExact) throw new Error(`${folder} has a digest mismatch`);
     if (await hasLostFiles(folder, record)) throw new Error(`${folder} is incomplete`);
+    if (!(await matchesChecksum(folder, record))) throw new Error(`${folder} is corrupt`);
     return await withProgress("verifying the newest backup", () => hashZnodes(folder));
   } catch (error) {
     throw new ZabraError(

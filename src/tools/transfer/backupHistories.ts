@@ -150,8 +150,8 @@ export async function readCatalog(
         if (existsSync(folder)) unreadable.unshift({ folder, reason: errorText(error) });
         continue;
       }
-      const successor = lastFirst.slice(0, index).findLast((later) => later.record !== null);
-      record = await rejoinHistory(record, backups, successor);
+      // Only the immediate successor counts, because a backup in between may be of an abandoned branch.
+      if (index > 0) record = await rejoinHistory(record, lastFirst[index - 1], lastFirst);
       await onCreated?.(folder, record);
     }
     backups.unshift({ ...backup, record });
@@ -170,18 +170,20 @@ async function rebuildRecord(
 /** The oldest backup of a history loses the history's ID with its record. Its successor still has that ID. */
 async function rejoinHistory(
   record: BackupRecord,
-  older: readonly RecordedBackup[],
-  successor: NamedBackup | undefined,
+  successor: NamedBackup,
+  all: readonly NamedBackup[],
 ): Promise<BackupRecord> {
-  if (successor === undefined || successor.record === null || record.isEmpty) return record;
+  if (successor.record === null || record.isEmpty) return record;
   const { history, continues, zxid } = successor.record;
-  const knownIds = [history, ...continues, ...older.map((backup) => backup.record.history)];
+  const knownIds = [...continues, ...all.map((backup) => backup.record?.history)];
   if (knownIds.includes(record.history)) return record;
   // An unreadable successor is no evidence.
   const evidence = await loadBackup(successor.folder)
     .then(({ state, data }) => findEvidence(record, { ...state, zxid }, data))
     .catch(() => "none");
-  return evidence === "none" ? record : { ...record, history };
+  return evidence === "none"
+    ? record
+    : { ...record, history, continues: [...record.continues, record.history] };
 }
 
 /** Returns one line about a backup. It begins with the argument that selects the backup. */

@@ -1,5 +1,5 @@
 import { charsetHint } from "../../core/java/jvmCharset.ts";
-import { stat } from "node:fs/promises";
+import { realpath, stat } from "node:fs/promises";
 import { basename, dirname, resolve } from "node:path";
 import { logZxid } from "../../core/storage/fileNames.ts";
 import type { StorageFolders } from "../../core/storage/findFiles.ts";
@@ -126,6 +126,15 @@ export async function loadFile(path: string, shown = path): Promise<StoredState>
   }
 }
 
+/** Returns the backup that a path leads to, also through symbolic links, or else the dataDir. */
+async function findDirectory(place: string, snapshots: string): Promise<string> {
+  const stripVersion = (path: string): string =>
+    basename(resolve(path)) === "version-2" ? dirname(resolve(path)) : path;
+  const named = stripVersion(place);
+  const candidates = [named, await realpath(named), stripVersion(await realpath(snapshots))];
+  return candidates.find((path) => backupTime(basename(resolve(path))) !== null) ?? named;
+}
+
 /** Loads a dataDir or a single backup, whose snapshots are in `snapshots`. */
 async function loadDirectory(
   { place, logs, until }: StateSource,
@@ -133,7 +142,7 @@ async function loadDirectory(
   events: LoadEvents,
 ): Promise<StoredState> {
   const folders = { snapshots, logs: logs === undefined ? snapshots : ((await dataFolderIn(logs)) ?? logs) };
-  const directory = basename(resolve(place)) === "version-2" ? dirname(resolve(place)) : place;
+  const directory = await findDirectory(place, snapshots);
   const takenMs = backupTime(basename(resolve(directory)));
   // A backup of an AdminServer is a snapshot alone.
   const mayLackLogs =

@@ -30,8 +30,10 @@ describe("the chart's restore job", () => {
     });
   }
 
-  it("allows large sequence counters", () => {
-    expect(Number(/--sequence-max (\d+)/.exec(findCommand({}))?.[1])).to.be.above(2 ** 32);
+  it("limits sequence counters to what fits the default volume, unless SEQUENCE_MAX is set", () => {
+    expect(findCommand({})).to.match(/--sequence-max 20000000$/m);
+    expect(findCommand({ SEQUENCE_MAX: "" })).to.match(/--sequence-max 20000000$/m);
+    expect(findCommand({ SEQUENCE_MAX: "5000000000" })).to.match(/--sequence-max 5000000000$/m);
   });
 
   it("passes each option that an error advises", () => {

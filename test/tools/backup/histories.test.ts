@@ -7,6 +7,7 @@ import {
   readFileSync,
   renameSync,
   rmSync,
+  symlinkSync,
   writeFileSync,
 } from "node:fs";
 import fsPromises from "node:fs/promises";
@@ -247,13 +248,40 @@ for (const source of ["AdminServer", "dataDir"])
       expect(await listHistories()).to.deep.equal([[current], [lost]]);
     });
 
+    it("keeps an abandoned branch separate after it has lost its records", async () => {
+      await write(create("/app"));
+      const common = await backUp();
+      await write(create("/app/order"), update("/app/order", 5));
+      const abandoned = await backUp();
+      await replaceServer(common);
+      const current = await backUp();
+      for (const folder of [common, abandoned]) rmSync(recordPath(folder));
+      expect(await listHistories()).to.deep.equal([[current], [abandoned, common]]);
+    });
+
+    it("deletes no history if a server has written to the newest backup", async () => {
+      await write(create("/app"));
+      const lost = await backUp();
+      await replaceServer();
+      await write(create("/app"));
+      const newest = await backUp();
+      await write(create("/drill"));
+      cpSync(join(dataDir, "version-2"), join(newest, "version-2"), { recursive: true });
+      expect(await deleteHistory(parent, lost).catch(String)).to.include("is corrupt");
+      expect(existsSync(lost)).to.equal(true);
+    });
+
     it("reports a backup that a server has written to", async () => {
       await write(create("/app"));
       const backup = await backUp();
       await replaceServer(backup);
       await write(update("/app", 1));
       cpSync(join(dataDir, "version-2"), join(backup, "version-2"), { recursive: true });
-      for (const place of [parent, backup]) expect(await findDoubts(place)).to.include("is corrupt");
+      const [latest, data] = [join(directory, "latest"), join(directory, "data")];
+      symlinkSync(backup, latest, "junction");
+      symlinkSync(join(backup, "version-2"), data, "junction");
+      for (const place of [parent, backup, latest, join(latest, "version-2"), data])
+        expect(await findDoubts(place), place).to.include("is corrupt");
     });
 
     if (source === "AdminServer")

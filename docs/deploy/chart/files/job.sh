@@ -17,7 +17,7 @@ if [ "$0" = backup ]; then
 fi
 # Paths in the log are then the values that BACKUP, DELETE_BACKUP and DELETE_HISTORY take.
 cd /backups
-echo "In this job, pass a backup as BACKUP, use ZNODE for --path, LOGS for --logs and FORCE=true for --force, and omit all variables for --list." >&2
+echo "In this job, pass a backup as BACKUP, use ZNODE for --path, LOGS for --logs, SEQUENCE_MAX for --sequence-max and FORCE=true for --force, and omit all variables for --list." >&2
 force=
 if [ "${FORCE:-}" = true ]; then force=--force; fi
 case ${BACKUP:+x}${DELETE_BACKUP:+x}${DELETE_HISTORY:+x} in xx*)
@@ -47,6 +47,7 @@ if [ -n "${HAS_LOGINS:-}" ]; then
   set -- "$@" -Djava.security.auth.login.config=/conf/jaas.conf
 fi
 if [ -n "${LOGS:-}" ]; then set -- "$@" --logs "./${LOGS#/backups/}"; fi
-# After a total loss, every sequence counter must advance from 0, however long that takes.
-set -- "$@" --sequence-max 1000000000000
+# After a total loss, every sequence counter must advance from 0. Each step is logged, and the default keeps
+# those logs within the default volume for paths of up to 200 bytes.
+set -- "$@" --sequence-max "${SEQUENCE_MAX:-20000000}"
 exec zabra restore "./${BACKUP#/backups/}" --path "${ZNODE:-/}" --server "$HOST:$port" --yes $force "$@"
