@@ -109,18 +109,16 @@ function fill(folder, parts) {
     [/ref="CONSOLE"/, 'ref="ROLLINGFILE"'],
   ]);
   writeFileSync(place(`${own}/logback.xml`), logback);
-  // Unlike a missing data directory, a missing log directory is safe to recreate at each start.
-  const createLogDirectory =
-    "test -e /var/log/zookeeper || install -d -o zookeeper -g zookeeper -m 750 /var/log/zookeeper";
   const unit = changed(join(deploy, "zookeeper.service"), [
     [
       /^(#.*\n)+/,
       "# The configuration is /etc/zookeeper/conf/zoo.cfg, and variables are in /etc/default/zookeeper.\n",
     ],
-    [/^ExecStart=.*/m, `ExecStartPre=-+/bin/sh -c '${createLogDirectory}'\nExecStart=/${own}/service start`],
+    [/^ExecStart=.*/m, `ExecStart=/${own}/service start`],
     [/zabra status \S+/, `/${own}/service status`],
     [/^#.*\nEnvironmentFile=.*\n/m, ""],
     // postinst creates both directories. These settings fail the start if a directory is a symbolic link.
+    // They would also recreate a missing one, although either may be the dataDir or dataLogDir.
     [/^StateDirectory=.*\n(.*\n)*LogsDirectoryMode=.*\n/m, ""],
     [/^After=.*\n/m, "$&RequiresMountsFor=/var/lib/zookeeper /var/log/zookeeper\n"],
   ]);

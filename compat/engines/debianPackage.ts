@@ -200,12 +200,32 @@ await check("an upgrade starts the server again, and leaves a disabled one alone
   );
 });
 
-await check("the service recreates a missing log directory", () =>
-  expect(
-    "rm -r /var/log/zookeeper; systemctl restart zookeeper; stat -c '%U %a' /var/log/zookeeper",
-    /^zookeeper 750$/m,
-  ),
-);
+await check("the service starts without /var/log/zookeeper unless it is the dataLogDir", async () => {
+  const config = "/etc/zookeeper/conf/zoo.cfg";
+  await machine.type(`rm -r /var/log/zookeeper; systemctl restart zookeeper; systemctl stop zookeeper
+    rm -rf /var/log/zookeeper; cp ${config} /srv/saved.cfg; install -d -o zookeeper /srv/snapshots
+    printf 'dataDir=/srv/snapshots\\ndataLogDir=/var/log/zookeeper\\n' >>${config}`);
+  await expectRejected("systemctl start zookeeper", /zookeeper.service/);
+  await machine.type(`systemctl stop zookeeper; test ! -e /var/log/zookeeper; mv /srv/saved.cfg ${config}
+    install -d -o zookeeper -g zookeeper /var/log/zookeeper; systemctl restart zookeeper`);
+});
+
+await check("an upgrade fails if zoo.cfg is missing, empty or a dangling link", async () => {
+  const config = "/etc/zookeeper/conf/zoo.cfg";
+  const reason = /conf\/zoo.cfg is missing or empty/;
+  await machine.type(`mv ${config} /srv/saved.cfg`);
+  await expectRejected("dpkg -i zabra.deb", reason);
+  for (const change of [
+    // The server did not use this file.
+    "cp /srv/saved.cfg /etc/zookeeper/zoo.cfg",
+    `rm /etc/zookeeper/zoo.cfg; test ! -e ${config}; touch ${config}`,
+    `ln -sf /missing ${config}`,
+  ]) {
+    await machine.type(change);
+    await expectRejected("dpkg --configure zabra", reason);
+  }
+  await expect(`mv /srv/saved.cfg ${config}; dpkg --configure zabra; ${zkCli} get /clean`, /^kept$/m);
+});
 
 await check("an upgrade fails while the data disk is not mounted, and changes no owner", async () => {
   const unit = "/run/systemd/system/srv-zk.mount";
@@ -341,6 +361,14 @@ await check("Apache's server goes on with what Zabra has written, and Zabra agai
   await eventually(() => expect(`${zkCli} get /new; ${server}`, /^of-Zabra$/m, /^zookeeper +\S*java /m));
   await machine.type("dpkg -i zabra.deb");
   await expectTakenOver();
+});
+
+await check("a rollback with an edited unit prints the command that starts ZooKeeper", async () => {
+  await machine.type(`cp /lib/systemd/system/zookeeper.service /etc/systemd/system; systemctl daemon-reload
+    apt-get install --yes zookeeperd 2>&1 | tr -d '\\r' | sed -n 's/^zabra: to finish a rollback, run: //p' | sh -e
+    test ! -e /etc/systemd/system/zookeeper.service; systemctl is-enabled zookeeper || test -L /etc/rc2.d/S??zookeeper`);
+  await eventually(() => expect(`${readOld}; ${server}`, /^of-Apache$/m, /^zookeeper +\S*java /m));
+  await machine.type("dpkg -i zabra.deb");
 });
 
 await check("removing zookeeper keeps the selected configuration for a rollback", async () => {
