@@ -1,24 +1,42 @@
-// `npm test`: every test under test/, or the files, folders and flags given. Workers (mochaWorker.mjs), one more than there
-// are processors because tests also wait, take one file after the other. A failure is printed when it happens.
+// `npm test`: runs the given files, directories and mocha flags, or all tests except those in test/slow.txt.
+// `--only-slow` runs those instead. Each worker (mochaWorker.mjs) runs one file at a time. There is one more
+// worker than there are processors, because tests also wait.
 import { fork } from "node:child_process";
 import { once } from "node:events";
-import { statSync } from "node:fs";
+import { readFileSync, statSync } from "node:fs";
 import { availableParallelism } from "node:os";
 import { dirname, join, relative, resolve } from "node:path";
+import { createInterface } from "node:readline";
 import { fileURLToPath } from "node:url";
 import collectFiles from "mocha/lib/cli/collect-files.cjs";
 import { loadOptions } from "mocha/lib/cli/options.cjs";
 
 const root = join(dirname(fileURLToPath(import.meta.url)), "..");
 process.chdir(root);
-const isFolder = (word) => statSync(resolve(word), { throwIfNoEntry: false })?.isDirectory() === true;
-const given = process.argv.slice(2).map((word) => (isFolder(word) ? join(word, "**", "*.test.ts") : word));
-// Flags alone, such as --grep, still mean all tests.
-if (!given.some((word) => word.endsWith(".ts"))) given.push("test/**/*.test.ts");
-const { _: spec, ignore = [], extension, jobs = availableParallelism() + 1 } = loadOptions(given);
-const files = collectFiles({ spec, ignore, extension, file: [] }).files.sort();
+const slowFiles = readFileSync("test/slow.txt", "utf8").match(/^test\/\S+/gm);
+const isDirectory = (path) => statSync(resolve(path), { throwIfNoEntry: false })?.isDirectory() === true;
+const given = process.argv.slice(2).flatMap((argument) => {
+  if (argument === "--only-slow") return slowFiles;
+  return isDirectory(argument) ? join(argument, "**", "*.test.ts") : argument;
+});
+const hasFiles = given.some((argument) => argument.endsWith(".ts"));
+if (!hasFiles) given.push("test/**/*.test.ts");
+const {
+  _: spec,
+  ignore = [],
+  extension,
+  grep,
+  fgrep,
+  jobs = availableParallelism() + 1,
+} = loadOptions(given);
+// A search by title includes the slow tests.
+const omitted = hasFiles || grep !== undefined || fgrep !== undefined ? [] : slowFiles;
+const files = collectFiles({ spec, ignore: [...ignore, ...omitted], extension, file: [] }).files.sort();
 
+/** Warnings that point to a fault, even if the test passes. */
+const faultWarning = /\b(?:Deprecation|MaxListenersExceeded|Timeout\w+)Warning\b/;
 const DOTS_PER_LINE = 80;
+const OUTPUT_LINES_MAX = 50;
 const startedAt = Date.now();
 const failed = [];
 let [next, done, passing, pending, dots] = [0, 0, 0, 0, 0];
@@ -33,49 +51,79 @@ function endLine() {
   dots = 0;
 }
 
-function fail(file, title, text) {
-  failed.push(`${relative(root, file)}: ${title}`);
+function print(text) {
   endLine();
-  process.stdout.write(`\n  ${failed.length}) ${relative(root, file)}\n     ${text}\n\n`);
+  process.stdout.write(`${text}\n`);
 }
 
-/** Hands files to a worker until none is left, or until one has spoilt it. */
+function fail(file, title, text) {
+  // The summary repeats the error, because CI systems often keep only the end of the output.
+  const error = /^ *(\w*Error\b.{0,300})/m.exec(text)?.[1];
+  failed.push(`${relative(root, file)}: ${title}${error === undefined ? "" : `\n      ${error}`}`);
+  print(`\n  ${failed.length}) ${relative(root, file)}\n     ${text}\n`);
+}
+
+/**
+ * Collects a worker's output, which is printed with a failure. If only one file runs, it is printed at once.
+ * Returns the list that receives the lines.
+ */
+function captureOutput({ stdout, stderr }) {
+  const lines = [];
+  for (const stream of [stdout, stderr])
+    createInterface(stream).on("line", (line) => {
+      if (files.length === 1 || faultWarning.test(line)) print(line);
+      else lines.push(line);
+    });
+  return lines;
+}
+
+/** Passes files to a worker until none is left, or until a test makes the worker unusable. */
 async function runWorker(id) {
   const worker = fork(join(root, "scripts", "mochaWorker.mjs"), given, {
     execArgv: ["--import", "tsx"],
     env: { ...process.env, MOCHA_WORKER_ID: `${id}` },
+    silent: true,
   });
+  const output = captureOutput(worker);
   let file, test, timer;
-  const spoilt = (title, text = title) => {
-    fail(file, title, text);
+  const failWithOutput = (title, text) => {
+    const lines = output.splice(0).slice(-OUTPUT_LINES_MAX);
+    fail(file, title, lines.length === 0 ? text : [`${text}\n     output:`, ...lines].join("\n       "));
+  };
+  const abort = (title, text = title) => {
+    failWithOutput(title, text);
     file = undefined;
     worker.kill("SIGKILL");
   };
   const take = () => {
     file = files[next++];
+    output.length = 0;
     if (file === undefined) worker.disconnect();
     else worker.send(file);
   };
-  const hear = {
+  const handlers = {
     begin: ({ title, timeoutMs }) => {
       test = title;
       clearTimeout(timer);
       // Mocha ends a test that waits for too long, but not one that never returns to the event loop.
-      if (timeoutMs > 0) timer = setTimeout(() => spoilt(`does not come back from "${test}"`), 3 * timeoutMs);
+      if (timeoutMs > 0) timer = setTimeout(() => abort(`does not come back from "${test}"`), 3 * timeoutMs);
     },
     pass: () => (passing++, dot(".")),
     pending: () => (pending++, dot(",")),
-    fail: ({ title, text }) => fail(file, title, text),
+    fail: ({ title, text }) => failWithOutput(title, text),
     closing: () => clearTimeout(timer),
     end: () => (done++, take()),
     open: (what) =>
-      spoilt("leaves something open", `leaves something open:\n     - ${what.join("\n     - ")}`),
+      abort("leaves something open", `leaves something open:\n     - ${what.join("\n     - ")}`),
   };
-  worker.on("message", ([what, value]) => hear[what](value));
+  worker.on("message", ([what, value]) => handlers[what](value));
   take();
   const [code, signal] = await once(worker, "exit");
   clearTimeout(timer);
-  if (file !== undefined) fail(file, "ends its process", `ends its process (${signal ?? code}) in "${test}"`);
+  // A process that a test has left behind may hold the pipes open.
+  for (const stream of [worker.stdout, worker.stderr]) stream.unref();
+  if (file !== undefined)
+    failWithOutput("ends its process", `ends its process (${signal ?? code}) in "${test}"`);
 }
 
 async function runWorkers(_, id) {
@@ -88,6 +136,7 @@ const seconds = Math.round((Date.now() - startedAt) / 1000);
 const total = [`  ${passing} passing (${seconds} s)`];
 if (pending > 0) total.push(`  ${pending} pending`);
 if (failed.length > 0) total.push(`  ${failed.length} failing`);
+if (omitted.length > 0) total.push(`  ${omitted.length} slow files were not run: npm test -- --only-slow`);
 const names = failed.map((name) => `    ${name}\n`);
 process.stdout.write(`${names.length > 0 ? `\n  failed:\n${names.join("")}` : ""}\n${total.join("\n")}\n`);
 process.exitCode = failed.length > 0 || passing === 0 ? 1 : 0;

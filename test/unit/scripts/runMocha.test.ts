@@ -1,5 +1,5 @@
 import { spawnSync } from "node:child_process";
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
@@ -7,13 +7,13 @@ import { expect } from "chai";
 
 const runMocha = fileURLToPath(new URL("../../../scripts/runMocha.mjs", import.meta.url));
 const files = {
-  "a.test.ts": 'it("passes", () => undefined); it("is to come");',
+  "a.test.ts": 'it("passes", () => console.log("expected output")); it("is to come");',
   "b.test.ts": 'it("fails", () => { throw new Error("by intent"); });',
   "c.test.ts": 'import { createServer } from "node:net"; it("listens", () => void createServer().listen(0));',
   "d.test.ts": 'it("leaves", () => process.exit(3));',
   "e.test.ts": 'import "./nowhere.ts";',
   "f.test.ts": 'it("never returns", () => { for (;;); });',
-  "g.test.ts": 'it("passes, too", () => undefined);',
+  "g.test.ts": 'it("passes, too", () => process.emitWarning("an old call", "DeprecationWarning"));',
 };
 
 describe("npm test", () => {
@@ -38,9 +38,23 @@ describe("npm test", () => {
       'd.test.ts\n     ends its process (3) in "leaves"\n',
       "e.test.ts\n     cannot be loaded: Error: Cannot find module",
       'f.test.ts\n     does not come back from "never returns"\n',
+      "b.test.ts: fails\n      Error: by intent\n",
+      "DeprecationWarning: an old call",
     ])
       expect(stdout).to.include(part);
+    expect(stdout).to.not.include("expected output");
     expect(stdout).to.match(/\n {2}3 passing \(\d+ s\)\n {2}1 pending\n {2}5 failing\n$/);
+  });
+
+  it("prints the output of a single file", () => {
+    expect(run(join(folder, "a.test.ts")).stdout).to.include("expected output");
+  });
+
+  it("has only existing files in its list of slow tests", () => {
+    const root = new URL("../../../", import.meta.url);
+    const lines = readFileSync(new URL("test/slow.txt", root), "utf8").match(/^[^#\s].*/gm) ?? [];
+    expect(lines).to.not.be.empty;
+    expect(lines.filter((line) => !existsSync(new URL(line, root)))).to.deep.equal([]);
   });
 
   it("takes some tests of a file, and fails if there is none", () => {
