@@ -1,12 +1,11 @@
 #!/usr/bin/env bash
-# What takes longer than .ci/run may: ten million fuzzed frames, ten minutes of kill -9, ten minutes of one folder under
-# ours and Apache's server in turns, folders of older versions of Apache's, many seeds of the simulated disk, every
-# client suite against both servers, every package manager, every mutant, and the differential fuzzer for DIFF_MINUTES
-# (60) on each of DIFF_SEEDS (three known ones and a fresh one). Arguments choose parts: fuzz kill folders older disk
-# suites simulate matrix ensemble three apache310 recipes mutants difference packages engines kubernetes observe console. SHARE (100) is the percentage of the loops' seconds,
-# frames and seeds that are run: whole it takes a night, with SHARE=25 and DIFF_MINUTES=5 some two hours. What no clock
-# of a server or a client decides (fuzzers, simulator, mutants) runs in a second lane beside the rest, at a lower
-# priority. Ends with "N passed, N failed" over all parts.
+# Runs the checks that take too long for .ci/run. Arguments select parts:
+#   fuzz kill folders older disk suites simulate matrix ensemble three apache310 recipes mutants difference
+#   packages engines kubernetes observe console platforms
+# SHARE (100) is the percentage of each loop's seconds, frames and seeds that is run. The differential fuzzer runs
+# for DIFF_MINUTES (60) on each of DIFF_SEEDS (three fixed seeds and a random one). A full run takes a night.
+# Checks that do not depend on timing (fuzzers, simulator, mutants) run in the background at a lower priority.
+# The last line is "N passed, N failed" over all parts.
 set -u
 cd "$(dirname "$0")/.." || exit 1
 logs=$(mktemp -d)
@@ -76,6 +75,10 @@ wanted observe && .ci/tools nft=nftables
 wanted observe && part npx tsx compat/observe/check.ts
 wanted console && .ci/tools chromium=chromium
 wanted console && part env LARGE=1 npx tsx compat/console/check.ts
+for conditions in "--node 20" "--node 22" "--node 26" --crlf --loopback; do
+  read -ra options <<<"$conditions"
+  wanted platforms && part scripts/testOn.sh "${options[@]}" -- test
+done
 wanted packages && part npm run --silent compat:managers
 wanted kill && part npm run --silent loop:kill -- --seconds "$(share 600)"
 wanted folders && part npm run --silent loop:folders -- --seconds "$(share 600)"

@@ -1,0 +1,46 @@
+#!/usr/bin/env bash
+# Runs `npm ci && npm test` in a temporary copy of the checkout, under the conditions of another machine.
+set -eu
+usage="Usage: scripts/testOn.sh [OPTION]... [-- ARGUMENTS OF npm test]
+
+  --node VERSION  use this Node from the npm registry, such as 22; 'image' is the version in the Dockerfile
+  --crlf          test a clone of HEAD that has the line ending setting of Git for Windows
+  --loopback      run with only 127.0.0.1 on the loopback interface, as on macOS"
+cd "$(dirname "$0")/.."
+
+version="" is_crlf=false wrapper=()
+while [ $# -gt 0 ] && [ "$1" != -- ]; do
+  case $1 in
+    --node) version=${2:?$usage} && shift ;;
+    --crlf) is_crlf=true ;;
+    --loopback)
+      wrapper=(unshare --net --map-root-user bash -c
+        'ip link set lo up && ip addr del 127.0.0.1/8 dev lo && ip addr add 127.0.0.1/32 dev lo && exec "$@"' -)
+      ;;
+    *) echo "$usage" >&2 && exit 2 ;;
+  esac
+  shift
+done
+
+skip() { echo "skipped: $1" && echo "0 passed, 0 failed" && exit 0; }
+
+[ "$(uname)" = Linux ] || skip "this check needs Linux"
+if [ ${#wrapper[@]} -gt 0 ]; then "${wrapper[@]}" true || skip "cannot create a network namespace with unshare and ip"; fi
+[ "$version" != image ] || version=$(sed -nE '/^FROM node:/{s/^FROM node:([0-9.]+).*/\1/p;q}' docs/deploy/Dockerfile)
+if [ -n "$version" ]; then
+  node=$(node --input-type=module --eval '
+    import { fetchNode, here } from "./scripts/binaryNode.mjs";
+    console.log(fetchNode(here, process.argv[1], process.argv[2]).path);' "$version" "$PWD/node_modules/.cache/zabra/node")
+  PATH=$(dirname "$node"):$PATH
+fi
+echo "Node $(node --version)"
+copy=$(mktemp -d)
+trap 'rm -rf "$copy"' EXIT
+if $is_crlf; then
+  git clone --quiet --config core.autocrlf=true . "$copy"
+else
+  tar -c --anchored --exclude ./node_modules --exclude ./dist --exclude ./zabra-data --exclude ./.git . | tar -x -C "$copy"
+fi
+cd "$copy"
+npm ci
+"${wrapper[@]}" npm test "$@"
