@@ -70,7 +70,13 @@ export class FolderLock {
    */
   async #lockPipes(folder: OpenFolder): Promise<void> {
     const paths = new Set([folder.path, realpathSync.native(folder.path).toLowerCase()]);
-    for (const path of paths) await this.#lockName(folder, `\\\\.\\pipe\\zabra-${hashOf(path)}`);
+    for (const path of paths) {
+      const name = `\\\\.\\pipe\\zabra-${hashOf(path)}`;
+      // Windows rejects a second owner of a pipe, but Wine does not.
+      const answer = await askLocally(name);
+      if (answer !== null) throw inUse(folder, parseOwner(answer));
+      await this.#lockName(folder, name);
+    }
   }
 
   /** Returns false if another server has the folder, and null if it cannot be locked. */
