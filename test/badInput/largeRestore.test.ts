@@ -1,11 +1,11 @@
 import { createHash } from "node:crypto";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { join } from "node:path";
 import { gzipSync } from "node:zlib";
 import { expect } from "chai";
 import { LimitedProgram } from "../support/program.ts";
 import { createBody, RawClient } from "../support/rawClient.ts";
+import { join } from "../support/portablePaths.ts";
 
 const createType = 1;
 const login = "super:secret";

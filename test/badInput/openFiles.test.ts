@@ -7,6 +7,7 @@ import { expect } from "chai";
 import { freePorts } from "../support/freePorts.ts";
 import { LimitedProgram } from "../support/program.ts";
 import { createBody, int, RawClient, text } from "../support/rawClient.ts";
+import { skipUnless } from "../support/platform.ts";
 
 const filesMax = 160;
 const createType = 1;
@@ -14,6 +15,9 @@ const setDataType = 5;
 
 describe("more clients than there may be open files", function () {
   this.timeout(60_000);
+  before(function () {
+    skipUnless(this, "posix");
+  });
   let folder = "";
   let program: LimitedProgram;
   let clients: RawClient[] = [];
@@ -70,6 +74,9 @@ describe("more clients than there may be open files", function () {
 
 describe("strangers on the ports between servers, and no open files", function () {
   this.timeout(120_000);
+  before(function () {
+    skipUnless(this, "posix");
+  });
   const sids = [1, 2, 3];
   let folder = "";
   const programs = new Map<number, LimitedProgram>();

@@ -12,6 +12,7 @@ import {
 import { startServer, type StartedServer } from "../../src/index.ts";
 import { startTestServer } from "../../src/testing/startTestServer.ts";
 import { rejection } from "./rejection.ts";
+import { fileURLToPath } from "node:url";
 
 describe("a login of the client library", () => {
   let server: StartedServer;
@@ -76,8 +77,8 @@ describe("TLS of the client library", () => {
     const server = await startServer({
       config: {
         secureClientPort: 0,
-        "ssl.keyStore.location": new URL("server.pem", folder).pathname,
-        "ssl.trustStore.location": new URL("ca.pem", folder).pathname,
+        "ssl.keyStore.location": fileURLToPath(new URL("server.pem", folder)),
+        "ssl.trustStore.location": fileURLToPath(new URL("ca.pem", folder)),
       },
     });
     const own = { ca: pem("ca.pem"), cert: pem("client.pem"), key: pem("client.pem") };

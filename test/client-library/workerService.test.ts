@@ -7,6 +7,7 @@ import { expect } from "chai";
 import { connect, writeOnce } from "../../src/client/node/nodeClient.ts";
 import { startTestServer } from "../../src/testing/startTestServer.ts";
 import { patience } from "../support/patience.ts";
+import { hasFeature } from "../support/platform.ts";
 
 const root = fileURLToPath(new URL("../..", import.meta.url));
 const page = readFileSync(`${root}docs/client/worker-service.md`, "utf8");
@@ -57,7 +58,7 @@ describe("the worker service in the manual", () => {
       worker.kill("SIGTERM");
       const [exitCode] = await exited;
       // Windows has no signal that a process can handle.
-      if (process.platform !== "win32") expect(exitCode).to.equal(0);
+      if (hasFeature("signals")) expect(exitCode).to.equal(0);
     } finally {
       worker.kill("SIGKILL");
       await exited;

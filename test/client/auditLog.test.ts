@@ -75,7 +75,7 @@ describe("the audit log", () => {
   });
 
   it("stops the start if its file cannot be written", async () => {
-    const start = startServer({ config: { ...config, "audit.file": "/dev/null/audit.log" } });
+    const start = startServer({ config: { ...config, "audit.file": join(process.execPath, "audit.log") } });
     const refusal = await start.then(
       () => "started",
       (error: unknown) => String(error),

@@ -6,6 +6,7 @@ import { join } from "node:path";
 import { expect } from "chai";
 import { startServer, type Log, type StartedServer, type StartOptions } from "../../src/index.ts";
 import { createBody, RawClient, text } from "../support/rawClient.ts";
+import { hasFeature } from "../support/platform.ts";
 
 const createType = 1;
 const existsType = 3;
@@ -98,7 +99,9 @@ describe("an embedded server whose log cannot be written", () => {
     await server.stop();
     expect(await server.closed, "a stop afterwards changes nothing").to.deep.equal({ exitCode: 20 });
     expect(fatal).to.have.lengthOf(1);
-    expect(fatal[0]).to.include(join(folder, "logs")).and.include("ENOTDIR").and.include("rights");
+    expect(fatal[0]).to.include(join(folder, "logs"));
+    // Windows has no ENOTDIR.
+    if (hasFeature("posix")) expect(fatal[0]).to.include("ENOTDIR").and.include("rights");
     const refused: unknown = await RawClient.open(server.port).catch((error: unknown) => error);
     expect(refused).to.have.property("code", "ECONNREFUSED");
     expect((await other.ask(1, createType, create("/alive"))).err, "the neighbour").to.equal(0);

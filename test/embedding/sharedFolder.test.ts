@@ -4,6 +4,7 @@ import { join } from "node:path";
 import { expect } from "chai";
 import { startServer } from "../../src/index.ts";
 import { createBody, RawClient } from "../support/rawClient.ts";
+import { skipUnless } from "../support/platform.ts";
 
 function contents(folder: string): Record<string, string> {
   const names = readdirSync(join(folder, "version-2")).sort();
@@ -21,18 +22,11 @@ async function rejection(promise: Promise<unknown>): Promise<Error & { exitCode?
   throw new Error("did not reject");
 }
 
-function needsLocks(test: Mocha.Context): void {
-  if (process.platform === "linux" || process.platform === "win32") return;
-  process.stdout.write("skipped: this system has no names of local sockets to lock by\n");
-  test.skip();
-}
-
 describe("a second server on the same folder", () => {
   const folder = mkdtempSync(join(tmpdir(), "zabra-shared-"));
   after(() => rmSync(folder, { recursive: true, force: true }));
 
-  it("is refused before it reads or mends anything, and the first goes on", async function () {
-    needsLocks(this);
+  it("is refused before it reads or mends anything, and the first goes on", async () => {
     const first = await startServer({ dataDir: folder });
     const client = await RawClient.open(first.port);
     await client.connect();
@@ -50,7 +44,7 @@ describe("a second server on the same folder", () => {
   });
 
   it("is refused by whatever way it comes, also to a folder that the first one made", async function () {
-    needsLocks(this);
+    skipUnless(this, "symlinks");
     const base = mkdtempSync(join(tmpdir(), "zabra-links-"));
     const link = join(base, "link");
     mkdirSync(join(base, "real"));

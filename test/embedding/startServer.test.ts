@@ -7,8 +7,8 @@ import { expect } from "chai";
 import zookeeper from "node-zookeeper-client";
 import { startServer, type Log, type StartedServer, type StartOptions } from "../../src/index.ts";
 import { connectClient, type NodeClient } from "../client/nodeClient.ts";
-import { hasIpv6 } from "../support/names.ts";
 import { RawClient } from "../support/rawClient.ts";
+import { skipUnless } from "../support/platform.ts";
 
 const { CreateMode } = zookeeper;
 
@@ -72,10 +72,7 @@ describe("startServer", () => {
   });
 
   it("answers at both addresses of localhost, on one port", async function () {
-    if (!hasIpv6()) {
-      process.stdout.write("skipped: this machine has no IPv6\n");
-      return this.skip();
-    }
+    skipUnless(this, "ipv6");
     const server = await start();
     for (const host of ["127.0.0.1", "::1"]) {
       const client = await RawClient.open(server.port, host);
@@ -85,7 +82,7 @@ describe("startServer", () => {
   });
 
   it("starts where another program has the port at ::1, with a warning", async function () {
-    if (!hasIpv6()) return this.skip();
+    skipUnless(this, "ipv6");
     const { port } = await start({ host: "::1" });
     const warnings: string[] = [];
     expect((await start({ port, log: warningsInto(warnings) })).connectString).to.equal(`127.0.0.1:${port}`);
@@ -93,7 +90,7 @@ describe("startServer", () => {
   });
 
   it("answers at the address that is asked for alone", async function () {
-    if (!hasIpv6()) return this.skip();
+    skipUnless(this, "ipv6");
     const { port } = await start({ host: "127.0.0.1" });
     const socket = connect(port, "::1");
     const [error] = (await once(socket, "error")) as [NodeJS.ErrnoException];
@@ -117,16 +114,8 @@ describe("startServer", () => {
   });
 
   it("writes an IPv6 address as clients take it", async function () {
-    let server: StartedServer;
-    try {
-      server = await start({ host: "::1" });
-    } catch (error) {
-      if (error instanceof Error && /EADDRNOTAVAIL|EAFNOSUPPORT/.test(error.message)) {
-        process.stdout.write("skipped: this machine has no IPv6 loopback\n");
-        this.skip();
-      }
-      throw error;
-    }
+    skipUnless(this, "ipv6");
+    const server = await start({ host: "::1" });
     expect(server.connectString).to.equal(`[::1]:${server.port}`);
     const client = await RawClient.open(server.port, "::1");
     expect(await client.connect()).to.equal(true);

@@ -4,6 +4,7 @@ import { join } from "node:path";
 import { expect } from "chai";
 import { startServer } from "../../src/index.ts";
 import { createBody, int, RawClient, text } from "../support/rawClient.ts";
+import { skipUnless } from "../support/platform.ts";
 
 const createType = 1;
 const existsType = 3;
@@ -34,7 +35,8 @@ describe("a server whose log lies on a disk that is not mounted", () => {
     }
   }
 
-  it("does not start without it, says which file it is, and has everything again once it is there", async () => {
+  it("does not start without it, says which file it is, and has everything again once it is there", async function () {
+    skipUnless(this, "symlinks");
     const folder = join(dataDir, "version-2");
     expect(await ask(createType, createBody("/one"))).to.equal(0);
     await rename(join(folder, "log.1"), join(other, "log.1"));

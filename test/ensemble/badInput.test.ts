@@ -7,6 +7,7 @@ import { connectClient } from "../client/nodeClient.ts";
 import { SeededRandom } from "../simulation/random.ts";
 import { freePorts } from "../support/freePorts.ts";
 import { TestEnsemble } from "./testEnsemble.ts";
+import { skipUnless } from "../support/platform.ts";
 
 const none = new Uint8Array(0);
 
@@ -44,6 +45,9 @@ const voterWords: readonly Uint8Array[] = [
 
 describe("the ports between servers", function () {
   this.timeout(60_000);
+  before(function () {
+    skipUnless(this, "loopbackRange");
+  });
   let ensemble: TestEnsemble;
 
   afterEach(() => ensemble.end());

@@ -1,8 +1,9 @@
 import { once } from "node:events";
 import { connect } from "node:net";
 import { expect } from "chai";
-import { hasIpv6, nameAddresses } from "../support/names.ts";
+import { nameAddresses } from "../support/names.ts";
 import { TestEnsemble } from "./testEnsemble.ts";
+import { skipUnless } from "../support/platform.ts";
 
 /** As the usual localhost: a name that has an address of each family, IPv6 first. */
 describe("servers whose name has an IPv4 and an IPv6 address", function () {
@@ -20,10 +21,7 @@ describe("servers whose name has an IPv4 and an IPv6 address", function () {
   }
 
   it("listen on both for clients, votes and learners, and find each other", async function () {
-    if (!hasIpv6()) {
-      process.stdout.write("skipped: this machine has no IPv6 loopback\n");
-      return this.skip();
-    }
+    skipUnless(this, "ipv6");
     const lookup = nameAddresses({ "both.test": ["::1", "127.0.0.1"] });
     const ensemble = await TestEnsemble.make(2, [], { clientPortAddress: "both.test" }, "both.test");
     try {

@@ -10,9 +10,9 @@ import { text } from "node:stream/consumers";
 import { expect } from "chai";
 import { connectClient } from "../client/nodeClient.ts";
 import { freePortsInARow } from "../support/freePorts.ts";
-import { hasIpv6 } from "../support/names.ts";
 import { RawClient } from "../support/rawClient.ts";
 import { programWords } from "../support/programWords.ts";
+import { hasFeature, skipUnless } from "../support/platform.ts";
 
 describe("zabra ensemble", function () {
   this.timeout(60_000);
@@ -52,7 +52,7 @@ describe("zabra ensemble", function () {
     return met.join("\n");
   }
 
-  it("runs three servers that elect a leader, shows them, and ends them together", async () => {
+  it("runs three servers that elect a leader, shows them, and ends them together", async function () {
     const port = await freePortsInARow(3, [0, 707, 1707]);
     start(port);
     const table = await said(
@@ -73,7 +73,8 @@ describe("zabra ensemble", function () {
     const client = await connectClient(`127.0.0.1:${port},127.0.0.1:${port + 1}`);
     await client.create("/there", "1");
     await client.close();
-    if (hasIpv6()) (await RawClient.open(port, "::1")).close();
+    if (hasFeature("ipv6")) (await RawClient.open(port, "::1")).close();
+    skipUnless(this, "signals");
     // Neither it nor its servers have a terminal that could close.
     child.kill("SIGHUP");
     child.kill("SIGTERM");

@@ -4,6 +4,7 @@ import { startTestServer } from "../../src/testing/startTestServer.ts";
 import { createBody, RawClient, text } from "../support/rawClient.ts";
 import { freePorts } from "../support/freePorts.ts";
 import { TestEnsemble } from "./testEnsemble.ts";
+import { skipUnless } from "../support/platform.ts";
 
 const exists = (path: string): Buffer[] => [text(path), Buffer.from([0])];
 
@@ -30,7 +31,8 @@ describe("reads that show every acknowledged write", function () {
       expect(await client.next(), "its answer before the connection ends").to.equal(null);
     });
 
-  it("zabra.linearizableReads: followers and the observer of a follower show each write at once", async () => {
+  it("zabra.linearizableReads: followers and the observer of a follower show each write at once", async function () {
+    skipUnless(this, "loopbackRange");
     const [observerMasterPort] = await freePorts(1);
     const keys = { observerMasterPort, "zabra.linearizableReads": true };
     const ensemble = await TestEnsemble.make(4, [4], keys, (sid) => `127.0.0.${sid}`);

@@ -1,7 +1,6 @@
 import { existsSync } from "node:fs";
 import { mkdir, mkdtemp, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
-import { join } from "node:path";
 import { expect } from "chai";
 import { runServer } from "../../src/shell/server/server.ts";
 import { loadConfig } from "../../src/shell/config/loadConfig.ts";
@@ -10,6 +9,7 @@ import { freePorts } from "../support/freePorts.ts";
 import { configOf } from "../support/reconfigure.ts";
 import { sliceOf } from "../support/slice.ts";
 import { serving, TestMember, tickKeys } from "./testEnsemble.ts";
+import { join } from "../support/portablePaths.ts";
 
 type Role = "participant" | "observer";
 type Roles = Readonly<Record<number, Role>>;

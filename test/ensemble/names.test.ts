@@ -2,9 +2,13 @@ import dns from "node:dns";
 import { expect } from "chai";
 import { connectClient } from "../client/nodeClient.ts";
 import { serving, synced, TestEnsemble, type TestMember } from "./testEnsemble.ts";
+import { skipUnless } from "../support/platform.ts";
 
 describe("servers that are found by name", function () {
   this.timeout(60_000);
+  before(function () {
+    skipUnless(this, "loopbackRange");
+  });
   const { lookup } = dns;
   /** What each name means at present. */
   const addresses = new Map<string, string>();

@@ -10,6 +10,7 @@ import { patience } from "../support/patience.ts";
 import { createBody, RawClient, text } from "../support/rawClient.ts";
 import { configOf, reconfigure } from "../support/reconfigure.ts";
 import { serving, TestEnsemble, word, type TestMember } from "./testEnsemble.ts";
+import { skipUnless } from "../support/platform.ts";
 
 const type = { create: 1, exists: 3, setData: 5, sync: 9, ping: 11, close: -11 };
 const ephemeral = 1;
@@ -18,6 +19,9 @@ const superUser = "super:secret";
 
 describe("observers of followers", function () {
   this.timeout(60_000);
+  before(function () {
+    skipUnless(this, "loopbackRange");
+  });
   let ensemble: TestEnsemble;
   let clients: RawClient[];
   let observerMasterPort: number;

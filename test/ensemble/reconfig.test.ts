@@ -14,6 +14,7 @@ import { freePorts } from "../support/freePorts.ts";
 import { configOf, reconfigure, type Reconfiguration } from "../support/reconfigure.ts";
 import { RawClient } from "../support/rawClient.ts";
 import { serving, TestMember, word, tickKeys } from "./testEnsemble.ts";
+import { skipUnless } from "../support/platform.ts";
 
 const superUser = "super:secret";
 const superDigest = `super:${createHash("sha1").update(superUser).digest("base64")}`;
@@ -392,7 +393,8 @@ describe("an ensemble that is reconfigured", function () {
     expect(await readFile(configFile, "utf8")).not.to.include("secureClientPort");
   });
 
-  it("takes another host on the same client port at once, and closes the old one", async () => {
+  it("takes another host on the same client port at once, and closes the old one", async function () {
+    skipUnless(this, "loopbackRange");
     const places = [await placeOf(1), await placeOf(2)];
     const first = await start(places[0], [places[0]]);
     const second = await start(places[1], places);
@@ -416,7 +418,8 @@ describe("an ensemble that is reconfigured", function () {
     await connected.create("/still-here");
   });
 
-  it("keeps the client port where the new address cannot be had, and says so", async () => {
+  it("keeps the client port where the new address cannot be had, and says so", async function () {
+    skipUnless(this, "loopbackRange");
     const places = [await placeOf(1), await placeOf(2)];
     const first = await start(places[0], [places[0]]);
     const second = await start(places[1], places);

@@ -15,6 +15,7 @@ import { askHttp } from "../support/askHttp.ts";
 import { makeCertificate } from "../support/certificates.ts";
 import { freePorts } from "../support/freePorts.ts";
 import { serving, synced, TestEnsemble, word, type TestMember } from "./testEnsemble.ts";
+import { skipUnless } from "../support/platform.ts";
 
 const { CreateMode } = zookeeper;
 
@@ -316,7 +317,8 @@ describe("servers that ask each other who they are", function () {
     await works();
   });
 
-  it("log in at a follower that takes observers, and nobody comes to it with another password", async () => {
+  it("log in at a follower that takes observers, and nobody comes to it with another password", async function () {
+    skipUnless(this, "loopbackRange");
     const [observerMasterPort] = await freePorts(1);
     const keys = { ...(await jaas()), ...requires, observerMasterPort };
     ensemble = await TestEnsemble.make(4, [4], keys, (sid) => `127.0.0.${sid}`);

@@ -1,13 +1,13 @@
 import { EventEmitter, once } from "node:events";
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { join } from "node:path";
 import { expect } from "chai";
 import { startServer } from "../../src/index.ts";
 import { loadConfig } from "../../src/shell/config/loadConfig.ts";
 import { logBy } from "../../src/shell/log/serverLog.ts";
 import { runServer, type Server } from "../../src/shell/server/server.ts";
 import { freePorts } from "../support/freePorts.ts";
+import { join } from "../support/portablePaths.ts";
 
 describe("the log lines of ZooKeeper that scripts wait for", () => {
   const logged = new EventEmitter();

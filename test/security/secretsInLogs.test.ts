@@ -2,13 +2,13 @@ import { createHash } from "node:crypto";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { request } from "node:http";
 import { tmpdir } from "node:os";
-import { join } from "node:path";
 import { expect } from "chai";
 import { runServer } from "../../src/shell/server/server.ts";
 import { printedConfig, printedNotices } from "../../src/shell/cli/printConfig.ts";
 import { loadConfig, type LoadedConfig } from "../../src/shell/config/loadConfig.ts";
 import { createLog, type Log } from "../../src/shell/log/log.ts";
 import { createBody, int, RawClient, text } from "../support/rawClient.ts";
+import { join } from "../support/portablePaths.ts";
 
 const type = { create: 1, setAcl: 7, auth: 100, sasl: 102 };
 const hashOf = (login: string): string => createHash("sha1").update(login).digest("base64");

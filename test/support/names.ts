@@ -1,6 +1,5 @@
 import dns from "node:dns";
 import type { LookupAddress } from "node:dns";
-import { networkInterfaces } from "node:os";
 
 /**
  * Gives names addresses of the test's own, in that order, until `forget`. A name without any is unknown. The system's order, IPv6 first, is the one to
@@ -30,11 +29,3 @@ interface LookupOptions {
 }
 
 type Done = (error: Error | null, found: string | LookupAddress[], family?: number) => void;
-
-/** Whether this machine has the IPv6 loopback; says so if it has not. */
-export function hasIpv6(): boolean {
-  const addresses = Object.values(networkInterfaces()).flatMap((one) => one ?? []);
-  if (addresses.some(({ address }) => address === "::1")) return true;
-  process.stdout.write("skipped: this machine has no IPv6 loopback\n");
-  return false;
-}

@@ -11,6 +11,7 @@ const features = {
   posix: [isPosix, "a POSIX system: its shell, tools, special files or error codes"],
   signals: [isPosix, "POSIX signals"],
   fileModes: [isPosix, "POSIX file modes and owners"],
+  root: [process.getuid?.() === 0, "root privileges"],
   symlinks: [isPosix || canCreateSymlinks(), "permission to create symbolic links"],
   ipv6: [await canListenOn("::1"), "IPv6 on the loopback interface"],
   loopbackRange: [await canListenOn("127.0.0.2"), "loopback addresses other than 127.0.0.1"],

@@ -4,6 +4,7 @@ import { expect } from "chai";
 import { connectClient } from "../client/nodeClient.ts";
 import { askHttp } from "../support/askHttp.ts";
 import { StartedDev } from "./startedDev.ts";
+import { skipUnless } from "../support/platform.ts";
 
 describe("zabra dev", () => {
   let dev: StartedDev;
@@ -38,7 +39,8 @@ describe("zabra dev", () => {
   });
 
   for (const signal of ["SIGTERM", "SIGINT"] as const)
-    it(`ends with exit code 0 on ${signal}, also with a client`, async () => {
+    it(`ends with exit code 0 on ${signal}, also with a client`, async function () {
+      skipUnless(this, "signals");
       dev = await StartedDev.start([], "ignore");
       const client = await connectClient(dev.at.connectString);
       dev.process.kill(signal);

@@ -1,9 +1,7 @@
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { mkdirSync, readdirSync, readFileSync, rmSync, statSync, truncateSync, writeFileSync } from "node:fs";
-import { join } from "node:path";
 import { text } from "node:stream/consumers";
-import { fileURLToPath } from "node:url";
 import { expect } from "chai";
 import { build } from "esbuild";
 import { connect } from "../../src/client/node/nodeClient.ts";
@@ -12,6 +10,7 @@ import { loadFolder } from "../../src/tools/transfer/loadFolder.ts";
 import { withProgress } from "../../src/tools/transfer/progressLine.ts";
 import { goldenDiskPath, withCopy } from "../support/goldenDisk.ts";
 import { sliceOf } from "../support/slice.ts";
+import { fileURLToPath, join } from "../support/portablePaths.ts";
 
 const root = fileURLToPath(new URL("../..", import.meta.url));
 const folder = join(root, "node_modules", ".cache", "zabra", `muted-${process.pid}`);

@@ -1,12 +1,13 @@
 import { spawnSync } from "node:child_process";
 import { once } from "node:events";
-import { closeSync, existsSync, openSync } from "node:fs";
+import { closeSync, openSync } from "node:fs";
 import { text } from "node:stream/consumers";
 import { expect } from "chai";
 import { connect } from "../../src/client/node/nodeClient.ts";
 import { startServer, type StartedServer } from "../../src/index.ts";
 import { programWords } from "../support/programWords.ts";
 import { runTool, spawnTool } from "./toolProgram.ts";
+import { skipUnless } from "../support/platform.ts";
 
 /** Several times the capacity of a pipe or a socket pair. */
 const data = `${"x".repeat(1_000_000)}END`;
@@ -52,7 +53,7 @@ describe("the output of a command", () => {
     });
 
     it(`fails the command on a full disk: zabra ${words.join(" ")}`, function () {
-      if (!existsSync("/dev/full")) this.skip();
+      skipUnless(this, "linux");
       const full = openSync("/dev/full", "w");
       const { status, stderr } = spawnSync(process.execPath, [...programWords, ...words], {
         stdio: ["ignore", full, "pipe"],

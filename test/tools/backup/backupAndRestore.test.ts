@@ -23,6 +23,7 @@ import { goodBackups } from "../../support/badBackups.ts";
 import { goldenDiskPath } from "../../support/goldenDisk.ts";
 import { programWords } from "../../support/programWords.ts";
 import { runTool, startTool } from "../toolProgram.ts";
+import { skipUnless } from "../../support/platform.ts";
 
 /** SHA-1 of super:secret, as zoo.cfg has it. */
 const superDigest = "super:lK75jTNcA+U9vtVEw5vB51mj/w4=";
@@ -260,7 +261,7 @@ describe("zabra backup and zabra restore", function () {
   });
 
   it("let others read a backup only if its folder does", async function () {
-    if (process.platform === "win32") this.skip();
+    skipUnless(this, "fileModes");
     const modesIn = async (parent: string): Promise<string[]> => {
       const { stdout } = await runTool("backup", parent, "--from", join(folder, "data"));
       const taken = stdout.trim();
@@ -362,7 +363,8 @@ describe("zabra backup and zabra restore", function () {
       expect(readdirSync(backups)).to.deep.equal([]);
     });
 
-    it("leave nothing of a backup that somebody stops, and clear away what a killed one left", async () => {
+    it("leave nothing of a backup that somebody stops, and clear away what a killed one left", async function () {
+      skipUnless(this, "signals");
       const asked = new Promise<void>((resolve) => {
         answer = (send) => {
           send(goodBackups().none.subarray(0, 100));

@@ -3,6 +3,7 @@ import { hostname, tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect } from "chai";
 import { beginFolder, removeUnfinished } from "../../../src/tools/backup/unfinished.ts";
+import { skipUnless } from "../../support/platform.ts";
 
 describe("what killed backups have left", () => {
   let parent = "";
@@ -29,7 +30,7 @@ describe("what killed backups have left", () => {
   });
 
   it("goes at once if it is of this machine, and nobody writes to it", async function () {
-    if (process.platform === "win32") this.skip();
+    skipUnless(this, "posix");
     const dead = leave(`${hostname()}-${process.pid}`, 0);
     const own = await beginFolder(parent);
     await removeUnfinished(parent, own.path);

@@ -1,9 +1,9 @@
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { join } from "node:path";
 import { expect } from "chai";
 import { takeConnectionOptions } from "../../../src/tools/connection/connectionForm.ts";
 import { connectOptions } from "../../../src/tools/connection/openConnection.ts";
+import { fileURLToPath, join } from "../../support/portablePaths.ts";
 
 describe("connectOptions", () => {
   let folder: string;
@@ -17,7 +17,7 @@ describe("connectOptions", () => {
   const optionsOf = (...words: string[]) => connectOptions(takeConnectionOptions(words).form);
 
   it("speaks TLS by the client properties that zkCli reads", () => {
-    const pem = new URL("../../fixtures/tls/ca.pem", import.meta.url).pathname;
+    const pem = fileURLToPath(new URL("../../fixtures/tls/ca.pem", import.meta.url));
     const file = write(
       "client.properties",
       `zookeeper.client.secure=true\nzookeeper.ssl.trustStore.location=${pem}\nzookeeper.ssl.hostnameVerification=false\n`,

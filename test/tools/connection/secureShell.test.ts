@@ -1,10 +1,9 @@
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { join } from "node:path";
-import { fileURLToPath } from "node:url";
 import { expect } from "chai";
 import { startServer, type StartedServer } from "../../../src/index.ts";
 import { comparable, runShellHere } from "../../support/shellRuns.ts";
+import { fileURLToPath, join } from "../../support/portablePaths.ts";
 
 const store = (name: string): string => fileURLToPath(new URL(`../../fixtures/tls/${name}`, import.meta.url));
 const passwordFile = store("password.txt");

@@ -2,7 +2,6 @@ import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from "node
 import { createServer, type AddressInfo } from "node:net";
 import { once } from "node:events";
 import { tmpdir } from "node:os";
-import { join } from "node:path";
 import { expect } from "chai";
 import { connect } from "../../../src/client/node/nodeClient.ts";
 import { startServer } from "../../../src/index.ts";
@@ -19,6 +18,8 @@ import { logTo } from "../../support/logTo.ts";
 import { goldenDiskPath, withCopy } from "../../support/goldenDisk.ts";
 import { runTool } from "../toolProgram.ts";
 import { only } from "./examine.ts";
+import { skipUnless } from "../../support/platform.ts";
+import { join } from "../../support/portablePaths.ts";
 
 describe("zabra doctor", function () {
   this.timeout(60_000);
@@ -125,7 +126,8 @@ describe("zabra doctor", function () {
     expect(cause).to.contain(`${servers[0].connectString} know 2 members, version 0x5`);
   });
 
-  it("names a folder that is none, or leads nowhere, and nothing beside it", async () => {
+  it("names a folder that is none, or leads nowhere, and nothing beside it", async function () {
+    skipUnless(this, "symlinks");
     const odd = join(folder, "odd");
     writeFileSync(odd, "");
     for (const [dataDir, lines, cause] of [

@@ -101,7 +101,7 @@ describe("the doctor's judgement of data", function () {
       const finding = only(findings, "damaged-snapshot");
       expect(finding.weight).to.equal("refused");
       expect(finding.loss).to.match(/^transactions 0x5e to 0x999 at least; none of them can be read/);
-      expect(repair?.steps).to.deep.equal([{ kind: "away", path: join(data, "snapshot.999") }]);
+      expect(repair?.steps).to.deep.equal([{ kind: "away", path: `${data}/snapshot.999` }]);
     });
   });
 
@@ -153,8 +153,8 @@ describe("the doctor's judgement of data", function () {
       const { findings, repair } = await examine(folder);
       expect(only(findings, "epochs").loss).to.match(/^nothing of the data/);
       expect(repair?.steps).to.deep.equal([
-        { kind: "write", path: join(data, "acceptedEpoch"), text: "9" },
-        { kind: "write", path: join(data, "currentEpoch"), text: "2" },
+        { kind: "write", path: `${data}/acceptedEpoch`, text: "9" },
+        { kind: "write", path: `${data}/currentEpoch`, text: "2" },
       ]);
       rmSync(join(data, "currentEpoch"));
       expect(only((await examine(folder)).findings, "epochs")).to.include({ weight: "note" });

@@ -1,11 +1,11 @@
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { join } from "node:path";
 import { expect } from "chai";
 import { connect } from "../../../src/client/node/nodeClient.ts";
 import { startServer } from "../../../src/index.ts";
 import { logBy } from "../../../src/shell/log/serverLog.ts";
 import { runTool } from "../toolProgram.ts";
+import { join } from "../../support/portablePaths.ts";
 
 describe("znodes that are larger than jute.maxbuffer", () => {
   const warning =

@@ -6,6 +6,7 @@ import { startServer } from "../../../src/index.ts";
 import { goldenDiskPath, withCopy } from "../../support/goldenDisk.ts";
 import { runTool } from "../toolProgram.ts";
 import { contentOf } from "./examine.ts";
+import { skipUnless } from "../../support/platform.ts";
 
 const config = { "admin.enableServer": false };
 
@@ -50,7 +51,7 @@ describe("zabra doctor --repair", function () {
   });
 
   it("leaves no file to root that belongs to the user of the server", async function () {
-    if (process.getuid?.() !== 0) this.skip();
+    skipUnless(this, "root");
     await withCopy("ensemble_reconfig/server1", async (folder) => {
       const data = join(folder, "version-2");
       writeFileSync(join(data, "acceptedEpoch"), "1");

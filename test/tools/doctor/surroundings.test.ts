@@ -10,12 +10,14 @@ import { withProgress } from "../../../src/tools/transfer/progressLine.ts";
 import { adler32 } from "../../../protocol/checksums.ts";
 import { withCopy } from "../../support/goldenDisk.ts";
 import { only } from "./examine.ts";
+import { skipUnless } from "../../support/platform.ts";
 
 const place = placeOfFolder("/data", undefined);
 const hourMs = 3_600_000;
 
 describe("what the doctor says of the surroundings", () => {
-  it("names files that the owner of the folder cannot use, as after a start as root", async () => {
+  it("names files that the owner of the folder cannot use, as after a start as root", async function () {
+    skipUnless(this, "fileModes");
     const names = ["log.1", "log.5", "snapshot.0", "notes.txt"];
     const rootHas = (...paths: string[]): RightsLook => ({
       stat: async (path) =>
@@ -32,7 +34,8 @@ describe("what the doctor says of the surroundings", () => {
     expect(only(await findings(closed), "owner").cause).to.contain("closed to this user");
   });
 
-  it("compares free room and inodes with what the next files need", async () => {
+  it("compares free room and inodes with what the next files need", async function () {
+    skipUnless(this, "posix");
     const entries = [1, 2, 3, 4].map((zxid) => ({ name: `snapshot.${zxid}`, size: 10_000_000 }));
     const room = (bytes: number, files: number) =>
       volumeFindings(place, entries, entries, async () => ({ bytes, files }));

@@ -5,6 +5,7 @@ import { FeedReader } from "../../console/feedReader.ts";
 import { word } from "../../ensemble/testEnsemble.ts";
 import { ObservedEnsemble } from "./observedEnsemble.ts";
 import { portOf, type Line } from "./observerProcess.ts";
+import { skipUnless } from "../../support/platform.ts";
 
 describe("access to the observer", function () {
   this.timeout(60_000);
@@ -83,7 +84,8 @@ describe("access to the observer", function () {
     expect(reply).to.include("zk_version");
   });
 
-  it("requires credentials if the ensemble does, and says which", async () => {
+  it("requires credentials if the ensemble does, and says which", async function () {
+    skipUnless(this, "signals");
     setup = await ObservedEnsemble.start({
       "enforce.auth.enabled": true,
       "enforce.auth.schemes": "digest",

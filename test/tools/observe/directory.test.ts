@@ -5,6 +5,7 @@ import { join } from "node:path";
 import { startServer } from "../../../src/index.ts";
 import { programWords } from "../../support/programWords.ts";
 import { ObservedEnsemble } from "./observedEnsemble.ts";
+import { skipUnless } from "../../support/platform.ts";
 
 function run(...args: string[]): Promise<{ code: unknown; stderr: string }> {
   return new Promise((resolve) =>
@@ -16,6 +17,9 @@ function run(...args: string[]): Promise<{ code: unknown; stderr: string }> {
 
 describe("the observer's data directory", function () {
   this.timeout(60_000);
+  before(function () {
+    skipUnless(this, "signals");
+  });
   let setup: ObservedEnsemble;
   beforeEach(async () => (setup = await ObservedEnsemble.start()));
   afterEach(() => setup.end());

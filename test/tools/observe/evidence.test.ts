@@ -4,6 +4,7 @@ import { changeByte } from "../../support/changedByte.ts";
 import { freePorts } from "../../support/freePorts.ts";
 import { ObservedEnsemble } from "./observedEnsemble.ts";
 import { Observer, type Line } from "./observerProcess.ts";
+import { skipUnless } from "../../support/platform.ts";
 
 const acl = [
   { scheme: "world", id: "anyone", perms: "r" },
@@ -13,6 +14,9 @@ const acl = [
 
 describe("the observer's evidence", function () {
   this.timeout(60_000);
+  before(function () {
+    skipUnless(this, "signals");
+  });
   let setup: ObservedEnsemble;
   beforeEach(async () => {
     setup = await ObservedEnsemble.start();

@@ -20,9 +20,13 @@ import { askHttp } from "../../support/askHttp.ts";
 import { freePort } from "../../support/freePorts.ts";
 import { createBody, RawClient, text } from "../../support/rawClient.ts";
 import { Observer, portOf } from "./observerProcess.ts";
+import { skipUnless } from "../../support/platform.ts";
 
 describe("zabra observe", function () {
   this.timeout(60_000);
+  before(function () {
+    skipUnless(this, "signals");
+  });
   let parent: string;
   let folder: string;
   let ensemble: TestEnsemble;

@@ -1,6 +1,7 @@
 import { expect } from "chai";
 import { startServer, type StartedServer } from "../../../src/index.ts";
 import { comparable, runShellHere } from "../../support/shellRuns.ts";
+import { skipUnless } from "../../support/platform.ts";
 
 /** Runs commands in one shell, a line each. Returns its output without the lines around it. */
 async function outputOf(
@@ -55,7 +56,7 @@ describe("commands of zabra shell that zkCli lacks", () => {
   });
 
   it("edit writes the bytes that the editor has saved, in whatever encoding", async function () {
-    if (process.platform === "win32") this.skip();
+    skipUnless(this, "posix");
     const { VISUAL } = process.env;
     process.env["VISUAL"] = "printf 'caf\\351\\n' >";
     // Files have names of 255 characters at most.

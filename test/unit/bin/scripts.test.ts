@@ -16,6 +16,7 @@ import { fileURLToPath } from "node:url";
 import { expect } from "chai";
 import { scriptAnswers, type ScriptAnswers } from "../../support/scriptSteps.ts";
 import { freePort } from "../../support/freePorts.ts";
+import { skipUnless } from "../../support/platform.ts";
 
 const scripts = fileURLToPath(new URL("../../../src/bin/", import.meta.url));
 const names = ["zkServer.sh", "zkCli.sh", "zkCleanup.sh", "zkServer-initialize.sh"];
@@ -27,8 +28,11 @@ interface Outcome {
   readonly stderr: string;
 }
 
-(process.platform === "win32" ? describe.skip : describe)("the scripts of Apache", function () {
+describe("the scripts of Apache", function () {
   this.timeout(60_000);
+  before(function () {
+    skipUnless(this, "posix");
+  });
   let folder = "";
 
   /** A folder as Apache's archive has it, with links to the scripts. */
@@ -273,7 +277,8 @@ interface Outcome {
     });
   });
 
-  (process.platform === "linux" ? it : it.skip)("stop a server that was started in another way", async () => {
+  it("stop a server that was started in another way", async function () {
+    skipUnless(this, "linux");
     program("exit 1");
     const server = spawn(process.execPath, [built, "--port", "0", "--data-dir", join(folder, "data")]);
     await once(server.stdout, "data");

@@ -6,10 +6,14 @@ import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { expect } from "chai";
 import { loadConfig } from "../../../src/shell/config/loadConfig.ts";
+import { skipUnless } from "../../support/platform.ts";
 
 const entryPoint = fileURLToPath(new URL("../../../docs/deploy/docker-entrypoint.sh", import.meta.url));
 
-(process.platform === "win32" ? describe.skip : describe)("the entry point of the image", () => {
+describe("the entry point of the image", () => {
+  before(function () {
+    skipUnless(this, "linux");
+  });
   let folder = "";
   let file = "";
 

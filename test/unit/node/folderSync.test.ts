@@ -1,15 +1,12 @@
 import { expect } from "chai";
-import { existsSync } from "node:fs";
 import { forgiveFolderSync, syncFolder, syncFolderNow } from "../../../src/node/folderSync.ts";
 import { diskError } from "../../simulation/simulatedDisk.ts";
+import { skipUnless } from "../../support/platform.ts";
 
 describe("the sync of a folder", () => {
   it("is skipped with one warning if the file system does not support it", async function () {
     // The kernel answers EINVAL for folders there.
-    if (!existsSync("/proc/self/fd")) {
-      process.stdout.write("skipped: this system has no /proc, whose folders cannot be synced\n");
-      return this.skip();
-    }
+    skipUnless(this, "linux");
     const said: string[] = [];
     await syncFolder("/proc/self");
     await syncFolder("/proc/self", (message) => said.push(message));

@@ -24,6 +24,7 @@ import { appendTxn } from "../../../support/appendTxn.ts";
 import { badBackups, goodBackups } from "../../../support/badBackups.ts";
 import { withCopy } from "../../../support/goldenDisk.ts";
 import { RecordingSink } from "../../../support/recordingSink.ts";
+import { skipUnless } from "../../../support/platform.ts";
 
 const options: RecoveryOptions = {
   juteLengthMax: 2 * 0xfffff,
@@ -330,8 +331,9 @@ describe("recovery and its folders", () => {
       expect(existsSync(join(snapshots, "../initialize"))).to.equal(false);
     }));
 
-  it("refuses a log that is a link to an unmounted disk, and changes nothing", () =>
-    split(async (data, log) => {
+  it("refuses a log that is a link to an unmounted disk, and changes nothing", function () {
+    skipUnless(this, "symlinks");
+    return split(async (data, log) => {
       renameSync(join(log, "log.1"), join(log, "../moved"));
       symlinkSync(join(log, "../off/log.1"), join(log, "log.1"));
       writeFileSync(join(data, "snapshot.7d.tmp"), "x");
@@ -342,7 +344,8 @@ describe("recovery and its folders", () => {
       rmSync(join(log, "log.1"));
       renameSync(join(log, "../moved"), join(log, "log.1"));
       expect((await start(data, log)).lastZxid).to.equal("0x9a");
-    }));
+    });
+  });
 
   it("warns if the folder of the logs is missing although there are snapshots", () =>
     split(async (data, log) => {

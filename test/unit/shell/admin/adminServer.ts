@@ -1,11 +1,11 @@
 import { EventEmitter, once } from "node:events";
 import { mkdtemp, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
-import { join } from "node:path";
 import { runServer, type Server } from "../../../../src/shell/server/server.ts";
 import { loadConfig } from "../../../../src/shell/config/loadConfig.ts";
 import { createLog } from "../../../../src/shell/log/log.ts";
 import { askHttp, type HttpAnswer, type HttpQuestion } from "../../../support/askHttp.ts";
+import { join } from "../../../support/portablePaths.ts";
 
 /** A line of the server's log. */
 export interface LogRecord extends Readonly<Record<string, unknown>> {

@@ -1,11 +1,11 @@
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { join } from "node:path";
 import { expect } from "chai";
 import { parseQuorumServer } from "../../../../src/core/quorum/quorumServer.ts";
 import { isServerName, parseAliases } from "../../../../src/shell/admin/crossSiteRequests.ts";
 import { loadConfig } from "../../../../src/shell/config/loadConfig.ts";
 import type { ServerConfig } from "../../../../src/shell/config/serverConfig.ts";
+import { join } from "../../../support/portablePaths.ts";
 
 describe("names of a server in the header Host", () => {
   let folder: string;

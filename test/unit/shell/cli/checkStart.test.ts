@@ -2,8 +2,6 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { once } from "node:events";
 import { createServer, type AddressInfo } from "node:net";
 import { tmpdir } from "node:os";
-import { join } from "node:path";
-import { fileURLToPath } from "node:url";
 import { expect } from "chai";
 import { runServer } from "../../../../src/shell/server/server.ts";
 import { ZabraError } from "../../../../src/core/zabraError.ts";
@@ -16,6 +14,8 @@ import { freePortsInARow } from "../../../support/freePorts.ts";
 import { logTo } from "../../../support/logTo.ts";
 import { nameAddresses } from "../../../support/names.ts";
 import { SeededRandom } from "../../../simulation/random.ts";
+import { fileURLToPath, join } from "../../../support/portablePaths.ts";
+import { skipUnless } from "../../../support/platform.ts";
 
 const tls = fileURLToPath(new URL("../../../fixtures/tls/", import.meta.url));
 
@@ -176,7 +176,8 @@ describe("checkStart", function () {
     ],
   ];
   for (const [name, lines, code, message] of cases) {
-    it(`agrees with the start: ${name}, ${code}`, async () => {
+    it(`agrees with the start: ${name}, ${code}`, async function () {
+      if (lines(port).some((line) => line.endsWith("=127.0.0.2"))) skipUnless(this, "loopbackRange");
       const seen = await outcome(load(lines(port)));
       expect(seen.code).to.equal(code);
       expect(seen.message).to.match(message);

@@ -10,13 +10,17 @@ import { expect } from "chai";
 import { compareSettings } from "../../../../src/shell/config/compareSettings.ts";
 import { loadConfig } from "../../../../src/shell/config/loadConfig.ts";
 import { inspectApache } from "../../../../src/shell/config/runningApache.ts";
+import { skipUnless } from "../../../support/platform.ts";
 
 const built = fileURLToPath(new URL("../../../../dist/bin/zabra.js", import.meta.url));
 const MAIN = "org.apache.zookeeper.server.quorum.QuorumPeerMain";
 
 // A shell with the arguments of a JVM stands in for Apache. compat/ensemble/compareSettings.ts uses the real one.
-(process.platform === "linux" ? describe : describe.skip)("--check-config --compare", function () {
+describe("--check-config --compare", function () {
   this.timeout(60_000);
+  before(function () {
+    skipUnless(this, "linux");
+  });
   let directory: string;
   let file: string;
   let jvm: ChildProcess | undefined;

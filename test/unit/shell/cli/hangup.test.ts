@@ -4,6 +4,7 @@ import { createInterface } from "node:readline";
 import { Readable } from "node:stream";
 import { fileURLToPath } from "node:url";
 import { expect } from "chai";
+import { skipUnless } from "../../../support/platform.ts";
 
 const main = fileURLToPath(new URL("../../../../src/main.ts", import.meta.url));
 
@@ -12,11 +13,14 @@ describe("a terminal that closes", function () {
   this.timeout(30_000);
   let terminal: ChildProcess;
 
+  before(function () {
+    skipUnless(this, "linux");
+  });
   afterEach(() => terminal.kill("SIGKILL"));
 
   it("stops the server cleanly", async function () {
     const { error } = spawnSync("script", ["--version"]);
-    if (error !== undefined || process.platform !== "linux") {
+    if (error !== undefined) {
       process.stdout.write("skipped: no program `script` to make a terminal with\n");
       return this.skip();
     }

@@ -2,13 +2,13 @@ import { mkdtemp, rm, writeFile } from "node:fs/promises";
 import { createServer, type RequestListener, type Server } from "node:http";
 import type { AddressInfo } from "node:net";
 import { tmpdir } from "node:os";
-import { join } from "node:path";
 import { PassThrough } from "node:stream";
 import { expect } from "chai";
 import { startServer } from "../../../../src/index.ts";
 import { runHealthcheck } from "../../../../src/shell/cli/healthcheck.ts";
 import { makeCertificate } from "../../../support/certificates.ts";
 import { AdminTestServer } from "../admin/adminServer.ts";
+import { join } from "../../../support/portablePaths.ts";
 
 describe("zabra healthcheck", () => {
   let folder = "";

@@ -3,10 +3,9 @@ import { once } from "node:events";
 import { existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { createServer, type AddressInfo } from "node:net";
 import { tmpdir } from "node:os";
-import { join } from "node:path";
-import { fileURLToPath } from "node:url";
 import { expect } from "chai";
 import { programWords } from "../../../support/programWords.ts";
+import { fileURLToPath, join } from "../../../support/portablePaths.ts";
 
 const root = fileURLToPath(new URL("../../../../", import.meta.url));
 

@@ -4,6 +4,7 @@ import { readFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { expect } from "chai";
 import { processTitle } from "../../../../src/shell/cli/processName.ts";
+import { skipUnless } from "../../../support/platform.ts";
 
 const built = fileURLToPath(new URL("../../../../dist/bin/zabra.js", import.meta.url));
 
@@ -22,23 +23,19 @@ describe("the name of a server's process", () => {
   for (const [title, room, expected] of cases)
     it(title, () => expect(processTitle("/usr/bin/zabra", words, room)).to.equal(expected));
 
-  (process.platform === "linux" ? it : it.skip)(
-    "can be found by pgrep, and by the name of Node",
-    async () => {
-      const server = spawn(process.execPath, [built, "--port", "0", "--memory"]);
-      try {
-        // By its first line, the server has its name.
-        await once(server.stdout, "data");
-        const read = (file: string): string => readFileSync(`/proc/${server.pid}/${file}`, "utf8");
-        expect(read("cmdline").replace(/\0*$/, "")).to.match(
-          /^zabra\.js .*QuorumPeerMain --port 0 --memory$/,
-        );
-        expect(read("comm")).to.equal(readFileSync("/proc/self/comm", "utf8"));
-      } finally {
-        const ended = once(server, "exit");
-        server.kill();
-        await ended;
-      }
-    },
-  );
+  it("can be found by pgrep, and by the name of Node", async function () {
+    skipUnless(this, "linux");
+    const server = spawn(process.execPath, [built, "--port", "0", "--memory"]);
+    try {
+      // By its first line, the server has its name.
+      await once(server.stdout, "data");
+      const read = (file: string): string => readFileSync(`/proc/${server.pid}/${file}`, "utf8");
+      expect(read("cmdline").replace(/\0*$/, "")).to.match(/^zabra\.js .*QuorumPeerMain --port 0 --memory$/);
+      expect(read("comm")).to.equal(readFileSync("/proc/self/comm", "utf8"));
+    } finally {
+      const ended = once(server, "exit");
+      server.kill();
+      await ended;
+    }
+  });
 });

@@ -8,6 +8,7 @@ import type { Readable } from "node:stream";
 import { fileURLToPath } from "node:url";
 import { expect } from "chai";
 import { createBody, RawClient } from "../../../support/rawClient.ts";
+import { skipUnless } from "../../../support/platform.ts";
 
 const main = fileURLToPath(new URL("../../../../src/main.ts", import.meta.url));
 const stalledDisk = new URL("../../../support/stalledDisk.ts", import.meta.url).href;
@@ -64,6 +65,9 @@ class Program {
 
 describe("signals to the program", function () {
   this.timeout(30_000);
+  before(function () {
+    skipUnless(this, "signals");
+  });
   let folder = "";
   let program: Program;
   let clients: RawClient[] = [];

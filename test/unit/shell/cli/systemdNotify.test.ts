@@ -4,8 +4,12 @@ import { join } from "node:path";
 import { expect } from "chai";
 import { tellServiceManager } from "../../../../src/shell/cli/systemdNotify.ts";
 import { logTo } from "../../../support/logTo.ts";
+import { skipUnless } from "../../../support/platform.ts";
 
-(process.platform === "win32" ? describe.skip : describe)("tellServiceManager", () => {
+describe("tellServiceManager", () => {
+  before(function () {
+    skipUnless(this, "posix");
+  });
   let folder = "";
 
   beforeEach(() => {

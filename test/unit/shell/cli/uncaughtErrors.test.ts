@@ -1,9 +1,7 @@
 import { spawnSync } from "node:child_process";
-import { fileURLToPath } from "node:url";
 import { expect } from "chai";
 
-const path = (name: string): string =>
-  fileURLToPath(new URL(`../../../../src/shell/${name}`, import.meta.url));
+const path = (name: string): string => new URL(`../../../../src/shell/${name}`, import.meta.url).href;
 
 describe("logProcessErrors", () => {
   it("logs a warning of Node and an error that nothing catches, and ends the process with 1", () => {

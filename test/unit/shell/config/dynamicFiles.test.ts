@@ -10,7 +10,6 @@ import {
   writeSync,
 } from "node:fs";
 import { tmpdir } from "node:os";
-import { join } from "node:path";
 import { expect } from "chai";
 import { QuorumConfig } from "../../../../src/core/quorum/quorumConfig.ts";
 import { loadConfig } from "../../../../src/shell/config/loadConfig.ts";
@@ -20,6 +19,8 @@ import type { WriteSome } from "../../../../src/node/writeWhole.ts";
 import type { Log } from "../../../../src/shell/log/log.ts";
 import { createLog } from "../../../../src/shell/log/log.ts";
 import { diskError } from "../../../simulation/simulatedDisk.ts";
+import { skipUnless } from "../../../support/platform.ts";
+import { join } from "../../../support/portablePaths.ts";
 
 const lines = [1, 2, 3].map((sid) => `server.${sid}=127.0.0.1:${2000 + sid}:${3000 + sid}:participant`);
 const withClients = lines.map((line, i) => `${line};127.0.0.1:${4001 + i}`);
@@ -299,7 +300,8 @@ describe("dynamic configuration files", () => {
     expect(content("zoo.cfg")).to.equal(text.toString());
   });
 
-  it("prevent a start if the proposed configuration or myid exists but cannot be read", () => {
+  it("prevent a start if the proposed configuration or myid exists but cannot be read", function () {
+    skipUnless(this, "symlinks");
     const config = QuorumConfig.fromText(withClients.join("\n")).withVersion(0x100000005n);
     files().saveCommitted(config, true);
     const next = join(folder, "zoo.cfg.dynamic.next");

@@ -1,9 +1,9 @@
 import { mkdirSync, mkdtempSync, realpathSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { join } from "node:path";
 import { expect } from "chai";
 import { loadConfig, type LoadedConfig } from "../../../../src/shell/config/loadConfig.ts";
 import type { ListenAddress } from "../../../../src/shell/config/serverConfig.ts";
+import { join } from "../../../support/portablePaths.ts";
 
 /** What is left of a template whose variable is unset. */
 describe("empty values of zoo.cfg", () => {

@@ -1,11 +1,11 @@
 import { createHash } from "node:crypto";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { join } from "node:path";
 import { expect } from "chai";
 import { ZabraError } from "../../../../src/core/zabraError.ts";
 import { loadConfig, type LoadedConfig } from "../../../../src/shell/config/loadConfig.ts";
 import type { ServerConfig } from "../../../../src/shell/config/serverConfig.ts";
+import { join } from "../../../support/portablePaths.ts";
 
 describe("the warning about a setting without effect names the setting to use", () => {
   let folder: string;

@@ -1,10 +1,10 @@
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import { expect } from "chai";
 import { authSetup } from "../../../../src/shell/server/coreOptions.ts";
 import { loadConfig, type LoadedConfig } from "../../../../src/shell/config/loadConfig.ts";
+import { join } from "../../../support/portablePaths.ts";
 
 const provider = "authProvider.1=org.apache.zookeeper.server.auth.SASLAuthenticationProvider";
 

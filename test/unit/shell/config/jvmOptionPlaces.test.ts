@@ -1,10 +1,10 @@
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { join } from "node:path";
 import { expect } from "chai";
 import { checkStart } from "../../../../src/shell/cli/checkStart.ts";
 import { loadCommandConfig } from "../../../../src/shell/cli/commandConfig.ts";
 import { loadConfig, type LoadedConfig } from "../../../../src/shell/config/loadConfig.ts";
+import { join } from "../../../support/portablePaths.ts";
 
 describe("options of Java", () => {
   let folder: string;

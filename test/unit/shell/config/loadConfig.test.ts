@@ -1,6 +1,5 @@
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { join } from "node:path";
 import { expect } from "chai";
 import { ZabraError } from "../../../../src/core/zabraError.ts";
 import { ExitCode } from "../../../../src/shell/exitCodes.ts";
@@ -8,6 +7,7 @@ import { clientKerberos } from "../../../../src/shell/config/jaasFile.ts";
 import { loadConfig, type LoadedConfig } from "../../../../src/shell/config/loadConfig.ts";
 import type { ConfigInput } from "../../../../src/shell/config/startArguments.ts";
 import type { ServerConfig } from "../../../../src/shell/config/serverConfig.ts";
+import { join } from "../../../support/portablePaths.ts";
 
 describe("loadConfig", () => {
   let folder = "";

@@ -1,9 +1,9 @@
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { hostname, tmpdir, userInfo } from "node:os";
-import { join } from "node:path";
 import { expect } from "chai";
 import { applyLogback } from "../../../../src/shell/cli/applyLogback.ts";
 import { loadConfig, type LoadedConfig } from "../../../../src/shell/config/loadConfig.ts";
+import { join } from "../../../support/portablePaths.ts";
 
 /** The parts of Apache's own file, with its two file appenders in use. */
 const logback = `<configuration>

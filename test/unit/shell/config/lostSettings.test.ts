@@ -1,11 +1,12 @@
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { dirname, join } from "node:path";
+import { dirname } from "node:path";
 import { expect } from "chai";
 import { loadCommandConfig } from "../../../../src/shell/cli/commandConfig.ts";
 import { parseArgumentFile } from "../../../../src/shell/config/argumentFiles.ts";
 import { loadConfig, type LoadedConfig } from "../../../../src/shell/config/loadConfig.ts";
 import { checkStartScripts } from "../../../../src/shell/config/startScripts.ts";
+import { join } from "../../../support/portablePaths.ts";
 
 describe("settings that a migration could lose", () => {
   let directory: string;

@@ -1,9 +1,9 @@
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { join } from "node:path";
 import { expect } from "chai";
 import { printedConfig } from "../../../../src/shell/cli/printConfig.ts";
 import { loadConfig, type LoadedConfig } from "../../../../src/shell/config/loadConfig.ts";
+import { join } from "../../../support/portablePaths.ts";
 
 describe("a member's own line", () => {
   let folder: string;

@@ -1,8 +1,8 @@
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { join } from "node:path";
 import { expect } from "chai";
 import { loadConfig, type LoadedConfig } from "../../../../src/shell/config/loadConfig.ts";
+import { join } from "../../../support/portablePaths.ts";
 
 const module = "org.apache.zookeeper.server.auth.DigestLoginModule required";
 const both = `QuorumServer { ${module} user_member="secret"; };\nQuorumLearner { ${module} username="member" password="secret"; };`;

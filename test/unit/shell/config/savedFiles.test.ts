@@ -1,11 +1,11 @@
 import { mkdirSync, mkdtempSync, readFileSync, realpathSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { join } from "node:path";
 import { expect } from "chai";
 import { loadConfig } from "../../../../src/shell/config/loadConfig.ts";
 import { readJaasSections } from "../../../../src/shell/config/jaasFile.ts";
 import { loadKeyStore } from "../../../../src/shell/tls/keyStore.ts";
 import { meantFolders, meantPorts, refusedTexts } from "../../../support/writtenValues.ts";
+import { join } from "../../../support/portablePaths.ts";
 
 const lines = (change: (line: string) => string) => (text: string) =>
   Buffer.from(text.split("\n").map(change).join("\n"));

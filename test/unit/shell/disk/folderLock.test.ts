@@ -9,6 +9,7 @@ import { createInterface } from "node:readline";
 import { fileURLToPath } from "node:url";
 import { expect } from "chai";
 import { FolderLock } from "../../../../src/shell/disk/folderLock.ts";
+import { skipUnless } from "../../../support/platform.ts";
 
 const holder = fileURLToPath(new URL("../../../support/lockHolder.ts", import.meta.url));
 
@@ -20,9 +21,7 @@ describe("FolderLock", function () {
   const warn = (message: string): void => void warnings.push(message);
 
   before(function () {
-    if (process.platform === "linux") return;
-    process.stdout.write("skipped: the tests of the lock need Linux\n");
-    this.skip();
+    skipUnless(this, "linux");
   });
   beforeEach(() => {
     warnings.length = 0;

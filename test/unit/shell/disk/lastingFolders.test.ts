@@ -1,9 +1,9 @@
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { join } from "node:path";
 import { expect } from "chai";
 import type { ServerConfig } from "../../../../src/shell/config/serverConfig.ts";
 import { checkLastingFolders } from "../../../../src/shell/disk/lastingFolders.ts";
+import { join } from "../../../support/portablePaths.ts";
 
 const layers = "/var/lib/docker/overlay2";
 /** As proc(5) and fstab(5) have them: root, mount point, type and options of a mount. */

@@ -5,6 +5,7 @@ import { tmpdir } from "node:os";
 import { basename, join } from "node:path";
 import { listFolder, type FolderCalls } from "../../../../src/shell/disk/listFolder.ts";
 import { diskError } from "../../../simulation/simulatedDisk.ts";
+import { skipUnless } from "../../../support/platform.ts";
 
 const rejection = (work: Promise<unknown>): Promise<string> =>
   work.then(
@@ -53,7 +54,8 @@ describe("listFolder", () => {
     expect(await listFolder(folder, calls)).to.deep.equal([{ name: "snapshot.0", size: 5 }]);
   });
 
-  it("reports a link to an unmounted disk, and a link to itself", async () => {
+  it("reports a link to an unmounted disk, and a link to itself", async function () {
+    skipUnless(this, "symlinks");
     renameSync(join(folder, "log.1"), join(folder, "kept"));
     symlinkSync(join(folder, "off/log.1"), join(folder, "log.1"));
     expect(await rejection(listFolder(folder))).to.match(/log\.1 is listed in its folder.*mount or restore/);
@@ -62,7 +64,8 @@ describe("listFolder", () => {
     expect(await rejection(listFolder(folder))).to.match(/log\.1 cannot be looked at: ELOOP/);
   });
 
-  it("ignores broken files that are no data files", async () => {
+  it("ignores broken files that are no data files", async function () {
+    skipUnless(this, "symlinks");
     symlinkSync(join(folder, "nowhere"), join(folder, "newest.backup"));
     expect(await listFolder(folder)).to.have.lengthOf(2);
   });

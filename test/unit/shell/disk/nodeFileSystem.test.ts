@@ -13,6 +13,7 @@ import { join } from "node:path";
 import { datasync } from "../../../../src/core/storage/awaitDatasync.ts";
 import type { FileHandle } from "../../../../src/core/storage/fileSystem.ts";
 import { nodeFileSystem, waitingFileSystem } from "../../../../src/shell/disk/nodeFileSystem.ts";
+import { skipUnless } from "../../../support/platform.ts";
 
 function write(file: FileHandle, text: string, position: number): Promise<void> {
   return new Promise((resolve, reject) => {
@@ -154,7 +155,8 @@ describe("nodeFileSystem", () => {
     expect(await nodeFileSystem.list(deep)).to.deep.equal([]);
   });
 
-  it("reports folders that cannot be created", async () => {
+  it("reports folders that cannot be created", async function () {
+    skipUnless(this, "posix");
     writeFileSync(join(folder, "file"), "");
     symlinkSync(join(folder, "nowhere"), join(folder, "dangling"));
     const faults: Record<string, string> = {

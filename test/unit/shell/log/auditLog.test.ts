@@ -2,7 +2,6 @@ import { spawnSync } from "node:child_process";
 import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { fileURLToPath } from "node:url";
 import { expect } from "chai";
 import { AuditFile } from "../../../../src/shell/log/auditLog.ts";
 import { logTo } from "../../../support/logTo.ts";
@@ -62,7 +61,7 @@ describe("AuditFile", () => {
   });
 
   it("writes what waits when the process ends at once", () => {
-    const module = fileURLToPath(new URL("../../../../src/shell/log/auditLog.ts", import.meta.url));
+    const module = new URL("../../../../src/shell/log/auditLog.ts", import.meta.url).href;
     const program = `
       import(${JSON.stringify(module)}).then(({ AuditFile }) => {
         const file = new AuditFile(${JSON.stringify(file)}, console);

@@ -3,10 +3,10 @@ import { once } from "node:events";
 import { closeSync, constants, mkdtempSync, openSync, readFileSync, readSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { fileURLToPath } from "node:url";
 import { expect } from "chai";
+import { skipUnless } from "../../../support/platform.ts";
 
-const module = fileURLToPath(new URL("../../../../src/shell/log/programLog.ts", import.meta.url));
+const module = new URL("../../../../src/shell/log/programLog.ts", import.meta.url).href;
 
 /**
  * Logs lines, more than a pipe has room for. Then tells the flags of its standard output, and ends with 7.
@@ -35,7 +35,7 @@ describe("programLog", function () {
 
   before(function () {
     // Other systems do not show the flags of an open file.
-    if (process.platform !== "linux") this.skip();
+    skipUnless(this, "linux");
   });
   beforeEach(() => (folder = mkdtempSync(join(tmpdir(), "log-"))));
   afterEach(() => rmSync(folder, { recursive: true }));

@@ -2,7 +2,8 @@ import { once } from "node:events";
 import { connect, createServer, type Server } from "node:net";
 import { expect } from "chai";
 import { PortListener } from "../../../../src/shell/net/portListener.ts";
-import { hasIpv6, nameAddresses } from "../../../support/names.ts";
+import { nameAddresses } from "../../../support/names.ts";
+import { skipUnless } from "../../../support/platform.ts";
 
 describe("PortListener", () => {
   const names = {
@@ -51,7 +52,7 @@ describe("PortListener", () => {
   }
 
   it("listens on both addresses of a name with one port, and reports the IPv4 address", async function () {
-    if (!hasIpv6()) return this.skip();
+    skipUnless(this, "ipv6");
     await listener.open({ host: "both.test", port: 0 });
     expect(listener.address?.address).to.equal("127.0.0.1");
     expect(await answers("127.0.0.1")).to.equal("here");
@@ -60,14 +61,14 @@ describe("PortListener", () => {
   });
 
   it("listens on IPv4 and IPv6 for 0.0.0.0, also if a name leads to it", async function () {
-    if (!hasIpv6()) return this.skip();
+    skipUnless(this, "ipv6");
     await listener.open({ host: "everywhere.test", port: 0 });
     expect(await answers("::1")).to.equal("here");
     expect(await answers("127.0.0.1")).to.equal("here");
   });
 
   it("listens on both loopbacks for localhost, even if the hosts file has only one of them", async function () {
-    if (!hasIpv6()) return this.skip();
+    skipUnless(this, "ipv6");
     await listener.open({ host: "localhost", port: 0 });
     expect(listener.address?.address).to.equal("127.0.0.1");
     expect(await answers("::1")).to.equal("here");
@@ -85,7 +86,7 @@ describe("PortListener", () => {
   });
 
   it("fails if the port is in use on one of the addresses, and leaves nothing open", async function () {
-    if (!hasIpv6()) return this.skip();
+    skipUnless(this, "ipv6");
     const other = kept(createServer().listen({ host: "::1", port: 0 }));
     await once(other, "listening");
     const taken = listener.open({ host: "both.test", port: portOf(other) });
@@ -94,7 +95,7 @@ describe("PortListener", () => {
   });
 
   it("tries another free port if the second address does not have the port of the first", async function () {
-    if (!hasIpv6()) return this.skip();
+    skipUnless(this, "ipv6");
     let other: Server | null = null;
     // The port that the first socket has got is taken on ::1 before the second one binds it.
     const unlucky = new PortListener(() => {

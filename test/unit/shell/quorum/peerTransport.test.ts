@@ -2,14 +2,15 @@ import { once } from "node:events";
 import { createServer, type AddressInfo, type Server, type Socket } from "node:net";
 import { expect } from "chai";
 import { PeerTransport } from "../../../../src/shell/quorum/peerTransport.ts";
-import { hasIpv6, nameAddresses } from "../../../support/names.ts";
+import { nameAddresses } from "../../../support/names.ts";
+import { skipUnless } from "../../../support/platform.ts";
 
 describe("a dial to a server whose name has an IPv4 and an IPv6 address", () => {
   let lookup: { forget(): void };
   const servers: Server[] = [];
 
   before(function () {
-    if (!hasIpv6()) this.skip();
+    skipUnless(this, "ipv6");
   });
   beforeEach(() => (lookup = nameAddresses({ "both.test": ["::1", "127.0.0.1"] })));
   afterEach(() => {

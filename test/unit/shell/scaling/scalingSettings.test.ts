@@ -1,6 +1,5 @@
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { join } from "node:path";
 import { expect } from "chai";
 import { ZabraError } from "../../../../src/core/zabraError.ts";
 import { loadConfig } from "../../../../src/shell/config/loadConfig.ts";
@@ -9,6 +8,7 @@ import { describeOutage } from "../../../../src/shell/scaling/memberTroubles.ts"
 import { readScaling, type Scaling } from "../../../../src/shell/scaling/scalingSettings.ts";
 import { TroubleNote } from "../../../../src/shell/scaling/troubleNote.ts";
 import { withScalingFinding } from "../../../../src/tools/doctor/scalingFindings.ts";
+import { join } from "../../../support/portablePaths.ts";
 
 describe("members that follow a number", () => {
   let folder = "";

@@ -9,6 +9,7 @@ import { expect } from "chai";
 import { CertReload } from "../../../../src/shell/tls/certReload.ts";
 import type { CertReloadOptions } from "../../../../src/shell/tls/certReload.ts";
 import { defaultTlsSettings } from "../../../../src/shell/tls/tlsDefaults.ts";
+import { skipUnless } from "../../../support/platform.ts";
 
 const fixtures = fileURLToPath(new URL("../../../fixtures/tls/", import.meta.url));
 const NEVER_MS = 3_600_000;
@@ -74,7 +75,8 @@ describe("CertReload", () => {
     expect(events.seen).to.deep.equal(["renewed", "localhost", "renewed"]);
   });
 
-  it("notices that Kubernetes replaces the link to the folder of the files", async () => {
+  it("notices that Kubernetes replaces the link to the folder of the files", async function () {
+    skipUnless(this, "posix");
     for (const [version, name] of Object.entries({ v1: "server", v2: "renewed" })) {
       mkdirSync(join(folder, version));
       copyFileSync(`${fixtures}${name}.pem`, join(folder, version, "store.pem"));
@@ -115,7 +117,8 @@ describe("CertReload", () => {
     expect(events.seen).to.have.length(1);
   });
 
-  it("checks the files regularly if the system reports no changes", async () => {
+  it("checks the files regularly if the system reports no changes", async function () {
+    skipUnless(this, "posix");
     const location = join(folder, "link", "store.pem");
     for (const name of ["server", "renewed"]) {
       mkdirSync(join(folder, name));
