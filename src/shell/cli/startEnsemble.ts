@@ -1,7 +1,7 @@
 import { once } from "node:events";
 import { mkdir, writeFile } from "node:fs/promises";
 import { createServer } from "node:net";
-import { join, resolve, sep } from "node:path";
+import { join, resolve } from "node:path";
 import { EnsembleStage } from "../breaking/ensembleStage.ts";
 import type { MemberPlan } from "../breaking/memberProcess.ts";
 import { openStagePort } from "../breaking/stagePort.ts";
@@ -163,7 +163,7 @@ async function prepareMember(
   const own = join(resolve(folder), String(sid));
   await mkdir(own, { recursive: true });
   const lines = [
-    `dataDir=${escapedPath(own.replaceAll(sep, "/"))}`,
+    `dataDir=${escapedPath(own)}`,
     `clientPort=${port + sid - 1}`,
     `clientPortAddress=${clientHost}`,
     "tickTime=2000",

@@ -1,4 +1,5 @@
 import { existsSync } from "node:fs";
+import { sep } from "node:path";
 import type { Words } from "../../core/zabraError.ts";
 
 /** Characters that a backslash escapes, as in a shell. Before letters and digits it separates folders. */
@@ -34,6 +35,7 @@ export function plainPath(
     return { value: raw, reason: null, problem: [`~${other} is not replaced here`, "write the whole path"] };
   let path = raw.replace(/^file:(?:\/\/(?:localhost)?)?(?=\/)/, "");
   if (path !== raw) reasons.push("Apache takes no URL here");
+  if (isWindows) path = path.replace(/^\/(?=[A-Za-z]:)/, "");
   if (/^~(?=[/\\]|$)/.test(path)) {
     reasons.push("Apache does not replace ~");
     path = `${home.replaceAll("\\", "\\\\")}/${path.slice(2)}`;
@@ -67,7 +69,7 @@ export function plainPath(
 
 /** Escapes a path for zoo.cfg, so that Apache, too, reads it character by character. */
 export function escapedPath(path: string): string {
-  return path.replace(/[^A-Za-z0-9/._+-]/g, (char) => {
+  return path.replaceAll(sep, "/").replace(/[^A-Za-z0-9/._+-]/g, (char) => {
     const code = char.charCodeAt(0);
     return (code > 0x20 && code < 0x7f && char !== "\\") || char === " "
       ? `\\${char}`

@@ -122,7 +122,8 @@ class LogbackReader {
     const path =
       this.#attribute(element, "file") ||
       this.#attribute(element, "resource") ||
-      (/^file:(?:\/\/(?=\/))?(.*)/.exec(url)?.[1] ?? "");
+      // The slash before a Windows drive letter is not part of the path.
+      (/^file:(?:\/\/(?=\/))?(?:\/(?=[A-Za-z]:\/))?(.*)/.exec(url)?.[1] ?? "");
     const text = path === "" ? null : this.#world.readFile(path);
     if (text === null && this.#attribute(element, "optional") !== "true")
       this.warnings.push(`<${element.name}> is ignored: ${path || "its URL"} cannot be read`);

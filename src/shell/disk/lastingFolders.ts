@@ -1,5 +1,5 @@
 import { existsSync, readdirSync, readFileSync, realpathSync } from "node:fs";
-import { basename, dirname, isAbsolute, join, resolve } from "node:path";
+import { basename, dirname, isAbsolute, join, resolve, sep } from "node:path";
 import { logZxid, snapshotZxid } from "../../core/storage/fileNames.ts";
 import { ZabraError } from "../../core/zabraError.ts";
 import { Notice } from "../../core/zabraError.ts";
@@ -118,7 +118,10 @@ function emptyNotice(dataDir: string, configFile: string): Notice {
     .find((each) => each !== folder && hasData(each));
   const cause = `dataDir=${dataDir} depends on the folder that the server is started from`;
   if (other === undefined) return new Notice("info", `${text}. ${cause}`);
-  return new Notice("warn", `${text}, but ${other} has data. ${cause}: write dataDir=${other} for that data`);
+  return new Notice(
+    "warn",
+    `${text}, but ${other} has data. ${cause}: write dataDir=${other.replaceAll(sep, "/")} for that data`,
+  );
 }
 
 function hasData(folder: string): boolean {

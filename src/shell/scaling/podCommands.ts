@@ -1,5 +1,5 @@
 import { readFileSync } from "node:fs";
-import { join } from "node:path";
+import { posix } from "node:path";
 import type { Environment } from "../config/jvmOptionPlaces.ts";
 import { shellWord } from "../shellWord.ts";
 import type { OperatorSteps } from "./sizeSource.ts";
@@ -27,7 +27,7 @@ export class PodCommands implements OperatorSteps {
   }
 
   initialize(sids: readonly bigint[], dataDir: string): string {
-    const touch = `touch ${shellWord(join(dataDir, "initialize"))}`;
+    const touch = `touch ${shellWord(posix.join(dataDir, "initialize"))}`;
     return `run: ${[...sids.map((sid) => this.exec(sid, touch)), this.restart(sids)].join(" && ")}`;
   }
 
