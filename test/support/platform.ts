@@ -8,7 +8,7 @@ const isPosix = process.platform !== "win32";
 /** What some tests need and some systems lack: whether this system has it, and its description. */
 const features = {
   linux: [process.platform === "linux" && existsSync("/proc/self"), "Linux and its /proc"],
-  posix: [isPosix, "a POSIX system: its shell, tools, special files or error codes"],
+  posix: [isPosix, "a POSIX system: its shell, tools, file names or error codes"],
   signals: [isPosix, "POSIX signals"],
   fileModes: [isPosix, "POSIX file modes and owners"],
   root: [process.getuid?.() === 0, "root privileges"],

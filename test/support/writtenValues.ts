@@ -49,7 +49,6 @@ export const meantPorts: [string, number][] = [
 
 /** Texts that are refused, and the reason that the refusal gives. */
 export const refusedTexts: [string, RegExp][] = [
-  ["dataDir=C:\\x", /zoo\.cfg line 1: dataDir=C:\\x: this is a path of Windows; write one/],
   ["dataDir=C:\\users", /zoo\.cfg line 1: \\u needs four hexadecimal digits.*write \//],
   ["dataDir=${DATA}/x", /line 1: dataDir=\$\{DATA\}\/x: nothing replaces \$\{DATA\} here.*write the value/],
   ["dataDir={{ zk_data }}", /line 1: .*nothing replaces \{\{ here/],
@@ -69,3 +68,8 @@ export const refusedTexts: [string, RegExp][] = [
   ["dataDir=F/\ngroup1=1:2", /line 2: group1 lacks its dot; write group\.1=1:2/],
   ["dataDir=F/\nserver1=a:1:2", /line 2: server1 lacks its dot; write server\.1=a:1:2/],
 ];
+if (process.platform !== "win32")
+  refusedTexts.push([
+    "dataDir=C:\\x",
+    /zoo\.cfg line 1: dataDir=C:\\x: this is a path of Windows; write one/,
+  ]);

@@ -4,6 +4,7 @@ import { join } from "node:path";
 import { expect } from "chai";
 import { ZabraError } from "../../../src/core/zabraError.ts";
 import { decodeText, readTextFile, trimBlanks } from "../../../src/shell/textFile.ts";
+import { hasFeature } from "../../support/platform.ts";
 
 describe("decodeText", () => {
   const text = "a=b\nc=d\n";
@@ -71,8 +72,10 @@ describe("readTextFile", () => {
     const cases: [string, RegExp][] = [
       [folder, /^cannot be read \(EISDIR\): it is a folder, not a file$/],
       [join(folder, "none"), /^cannot be read \(ENOENT\): there is no such file$/],
-      [join(folder, "file", "x"), /^cannot be read \(ENOTDIR\): a part of its path is a file/],
     ];
+    // Windows has no ENOTDIR.
+    if (hasFeature("posix"))
+      cases.push([join(folder, "file", "x"), /^cannot be read \(ENOTDIR\): a part of its path is a file/]);
     for (const [file, message] of cases) expect(() => readTextFile(file)).to.throw(ZabraError, message);
     const refuse = (): never => {
       throw forbidden;

@@ -2,9 +2,7 @@ import { execFile, spawn } from "node:child_process";
 import { once } from "node:events";
 import { mkdtempSync, readdirSync, realpathSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { join } from "node:path";
 import { createInterface } from "node:readline";
-import { fileURLToPath } from "node:url";
 import { expect } from "chai";
 import { ZabraError } from "../../../../src/core/zabraError.ts";
 import { printedConfig } from "../../../../src/shell/cli/printConfig.ts";
@@ -12,6 +10,7 @@ import { loadConfig } from "../../../../src/shell/config/loadConfig.ts";
 import { LoadClient, type LoadRequest } from "../../../../src/shell/bench/benchClient.ts";
 import { createRequest } from "../../../../src/shell/bench/benchWorks.ts";
 import { meantFolders, meantPorts, refusedTexts } from "../../../support/writtenValues.ts";
+import { fileURLToPath, join, toForwardSlashes } from "../../../support/portablePaths.ts";
 
 const program = fileURLToPath(new URL("../../../../dist/bin/zabra.js", import.meta.url));
 const env = { HOME: "/home/zoe", PORT: "2999" };
@@ -48,7 +47,7 @@ describe("the built program reads a configuration like the sources", () => {
   let folder: string;
 
   beforeEach(() => {
-    folder = realpathSync(mkdtempSync(join(tmpdir(), "zabra-built-")));
+    folder = toForwardSlashes(realpathSync(mkdtempSync(join(tmpdir(), "zabra-built-"))));
     process.chdir(folder);
   });
   afterEach(() => {

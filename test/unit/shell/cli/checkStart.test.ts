@@ -14,8 +14,8 @@ import { freePortsInARow } from "../../../support/freePorts.ts";
 import { logTo } from "../../../support/logTo.ts";
 import { nameAddresses } from "../../../support/names.ts";
 import { SeededRandom } from "../../../simulation/random.ts";
-import { fileURLToPath, join } from "../../../support/portablePaths.ts";
 import { skipUnless } from "../../../support/platform.ts";
+import { fileURLToPath, join, toForwardSlashes } from "../../../support/portablePaths.ts";
 
 const tls = fileURLToPath(new URL("../../../fixtures/tls/", import.meta.url));
 
@@ -63,7 +63,10 @@ describe("checkStart", function () {
       await run();
       return { code: 0, message: "" };
     } catch (error) {
-      return { code: exitCodeOf(error, 1), message: error instanceof Error ? error.message : String(error) };
+      return {
+        code: exitCodeOf(error, 1),
+        message: toForwardSlashes(error instanceof Error ? error.message : String(error)),
+      };
     }
   }
 

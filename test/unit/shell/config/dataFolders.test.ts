@@ -1,6 +1,6 @@
 import { mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync, type statSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { resolve } from "node:path";
 import { expect } from "chai";
 import { ExitCode } from "../../../../src/shell/exitCodes.ts";
 import { loadConfig } from "../../../../src/shell/config/loadConfig.ts";
@@ -8,6 +8,8 @@ import { checkReach, checkWriteAccess } from "../../../../src/shell/config/dataF
 import { ConfigNotices } from "../../../../src/shell/config/configNotices.ts";
 import type { ServerConfig } from "../../../../src/shell/config/serverConfig.ts";
 import { Settings } from "../../../../src/shell/config/typedValues.ts";
+import { join } from "../../../support/portablePaths.ts";
+import { skipUnless } from "../../../support/platform.ts";
 
 describe("folders without permissions", () => {
   let folder: string;
@@ -19,7 +21,7 @@ describe("folders without permissions", () => {
     return loadConfig({ file: join(folder, "zoo.cfg") }).config;
   };
   const forbid = (forbidden: string) => (path: unknown) => {
-    if (path === join(folder, forbidden)) throw Object.assign(new Error("denied"), { code: "EACCES" });
+    if (path === resolve(folder, forbidden)) throw Object.assign(new Error("denied"), { code: "EACCES" });
   };
 
   it("a dataDir that cannot be read is named with its line and the reason", () => {
@@ -43,13 +45,14 @@ describe("folders without permissions", () => {
       /line 1: dataDir=.*version-2 cannot be written to \(EACCES\)/,
     );
     expect(() => checkWriteAccess(config, forbid("."))).to.throw(
-      /line 2: dataLogDir=.* cannot be written to, so that .*\/logs\/x\/version-2 cannot be made \(EACCES\)/,
+      /line 2: dataLogDir=.* cannot be written to, so that .*[\\/]logs[\\/]x[\\/]version-2 cannot be made \(EACCES\)/,
     );
     checkWriteAccess(config);
     expect(readdirSync(folder, { recursive: true })).to.deep.equal(before);
   });
 
-  it("a folder below a file cannot be created", () => {
+  it("a folder below a file cannot be created", function () {
+    skipUnless(this, "posix");
     expect(() => load("dataDir=F/zoo.cfg/x\nclientPort=1")).to.throw(/a part of its path is a file/);
   });
 });

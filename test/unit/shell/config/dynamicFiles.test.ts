@@ -21,6 +21,7 @@ import { createLog } from "../../../../src/shell/log/log.ts";
 import { diskError } from "../../../simulation/simulatedDisk.ts";
 import { skipUnless } from "../../../support/platform.ts";
 import { join } from "../../../support/portablePaths.ts";
+import { escapedPath } from "../../../../src/shell/config/correctedPath.ts";
 
 const lines = [1, 2, 3].map((sid) => `server.${sid}=127.0.0.1:${2000 + sid}:${3000 + sid}:participant`);
 const withClients = lines.map((line, i) => `${line};127.0.0.1:${4001 + i}`);
@@ -69,7 +70,7 @@ describe("dynamic configuration files", () => {
       "syncLimit=5",
       "reconfigEnabled=true",
       "clientPortAddress=127.0.0.1",
-      `dynamicConfigFile=${file}.dynamic.100000000`,
+      `dynamicConfigFile=${escapedPath(file)}.dynamic.100000000`,
       "",
     ]);
     expect(readdirSync(folder).sort()).to.deep.equal(["myid", "zoo.cfg", "zoo.cfg.dynamic.100000000"]);

@@ -3,7 +3,7 @@ import { tmpdir } from "node:os";
 import { expect } from "chai";
 import { loadConfig, type LoadedConfig } from "../../../../src/shell/config/loadConfig.ts";
 import type { ListenAddress } from "../../../../src/shell/config/serverConfig.ts";
-import { join } from "../../../support/portablePaths.ts";
+import { join, toForwardSlashes } from "../../../support/portablePaths.ts";
 
 /** What is left of a template whose variable is unset. */
 describe("empty values of zoo.cfg", () => {
@@ -11,7 +11,7 @@ describe("empty values of zoo.cfg", () => {
   const before = process.cwd();
 
   beforeEach(() => {
-    folder = realpathSync(mkdtempSync(join(tmpdir(), "zabra-empty-")));
+    folder = toForwardSlashes(realpathSync(mkdtempSync(join(tmpdir(), "zabra-empty-"))));
     mkdirSync(join(folder, "cwd"));
     process.chdir(join(folder, "cwd"));
   });

@@ -1,6 +1,5 @@
 import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { join } from "node:path";
 import { expect } from "chai";
 import { QuorumConfig } from "../../../../src/core/quorum/quorumConfig.ts";
 import { loadConfig } from "../../../../src/shell/config/loadConfig.ts";
@@ -9,6 +8,8 @@ import type { EnsembleConfig } from "../../../../src/shell/config/serverConfig.t
 import { createLog } from "../../../../src/shell/log/log.ts";
 import { goldenText } from "../../../support/golden.ts";
 import { goldenDiskPath } from "../../../support/goldenDisk.ts";
+import { join } from "../../../support/portablePaths.ts";
+import { skipUnless } from "../../../support/platform.ts";
 
 const set = "ensemble_reconfig";
 
@@ -56,7 +57,8 @@ describe("configuration files that Apache has written for members", () => {
       expect(lastSeenConfig).to.equal(null);
     });
 
-    it(`are written with the same bytes after the same changes: server ${sid}`, () => {
+    it(`are written with the same bytes after the same changes: server ${sid}`, function () {
+      skipUnless(this, "posix");
       const file = join(folder, "zoo.cfg");
       writeFileSync(file, golden(sid, "zoo.cfg.bak"));
       const files = new DynamicFiles(file, BigInt(sid), createLog({ level: "silent", terminal: false }));

@@ -1,6 +1,7 @@
 import { createHash } from "node:crypto";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
+import { resolve } from "node:path";
 import { expect } from "chai";
 import { ZabraError } from "../../../../src/core/zabraError.ts";
 import { loadConfig, type LoadedConfig } from "../../../../src/shell/config/loadConfig.ts";
@@ -193,7 +194,7 @@ describe("the warning about a setting without effect names the setting to use", 
   it("a line of a shell: the file that the start scripts run", () => {
     for (const text of ['export JVMFLAGS="-Xmx1g"', "JVMFLAGS=-Xmx1g"])
       expect(load(text).warnings.join(), text)
-        .to.include(`write export JVMFLAGS=… into ${join(folder, "java.env")}`)
+        .to.include(`write export JVMFLAGS=… into ${resolve(folder, "java.env")}`)
         .and.not.include("Xmx1g");
   });
 

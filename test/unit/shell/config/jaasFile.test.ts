@@ -4,7 +4,7 @@ import { pathToFileURL } from "node:url";
 import { expect } from "chai";
 import { authSetup } from "../../../../src/shell/server/coreOptions.ts";
 import { loadConfig, type LoadedConfig } from "../../../../src/shell/config/loadConfig.ts";
-import { join } from "../../../support/portablePaths.ts";
+import { join, toForwardSlashes } from "../../../support/portablePaths.ts";
 
 const provider = "authProvider.1=org.apache.zookeeper.server.auth.SASLAuthenticationProvider";
 
@@ -36,7 +36,7 @@ describe("the JAAS file of a server", () => {
   ] as const) {
     it(`may be named by ${name}`, () => {
       const { config, warnings } = load(form(jaas));
-      expect(config.sasl.jaasFile).to.equal(jaas);
+      expect(toForwardSlashes(config.sasl.jaasFile ?? "")).to.equal(jaas);
       expect(warnings).to.deep.equal([]);
       authSetup(config);
     });

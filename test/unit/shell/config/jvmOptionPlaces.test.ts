@@ -4,7 +4,7 @@ import { expect } from "chai";
 import { checkStart } from "../../../../src/shell/cli/checkStart.ts";
 import { loadCommandConfig } from "../../../../src/shell/cli/commandConfig.ts";
 import { loadConfig, type LoadedConfig } from "../../../../src/shell/config/loadConfig.ts";
-import { join } from "../../../support/portablePaths.ts";
+import { join, toForwardSlashes } from "../../../support/portablePaths.ts";
 
 describe("options of Java", () => {
   let folder: string;
@@ -35,7 +35,7 @@ describe("options of Java", () => {
       `export JVMFLAGS="-Djute.maxbuffer=4194304 -Djava.security.auth.login.config=$ZOOCFGDIR/jaas.conf $JVMFLAGS"`,
     );
     expect([sizeOf(loaded), loaded.config.disk.snapCount]).to.deep.equal([4194304, 77]);
-    expect(loaded.config.sasl.jaasFile).to.equal(`${folder}/jaas.conf`);
+    expect(toForwardSlashes(loaded.config.sasl.jaasFile ?? "")).to.equal(`${folder}/jaas.conf`);
     expect(loaded.origins.get("jute.maxbuffer")).to.match(/java\.env line 1$/);
     expect(loaded.warnings).to.deep.equal([]);
   });

@@ -1,9 +1,10 @@
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { hostname, tmpdir, userInfo } from "node:os";
+import { pathToFileURL } from "node:url";
 import { expect } from "chai";
 import { applyLogback } from "../../../../src/shell/cli/applyLogback.ts";
 import { loadConfig, type LoadedConfig } from "../../../../src/shell/config/loadConfig.ts";
-import { join } from "../../../support/portablePaths.ts";
+import { join, toForwardSlashes } from "../../../support/portablePaths.ts";
 
 /** The parts of Apache's own file, with its two file appenders in use. */
 const logback = `<configuration>
@@ -55,7 +56,9 @@ describe("a logback.xml beside zoo.cfg", () => {
   }
 
   const noticesOf = ({ notices }: LoadedConfig): string[] =>
-    notices.map(({ text }) => text.replaceAll(folder, "")).filter((text) => text.includes("log"));
+    notices
+      .map(({ text }) => toForwardSlashes(text).replaceAll(folder, ""))
+      .filter((text) => text.includes("log"));
 
   it("is named if another file was meant that does not exist", () => {
     const named = (name: string): string => {
@@ -145,8 +148,8 @@ describe("a logback.xml beside zoo.cfg", () => {
         /appender ROLLINGFILE needs a value for where; log\.file=/,
       ],
       [
-        logback.replace("${zookeeper.log.dir}/", "/dev/null/"),
-        /\/dev\/null\/zookeeper\.log cannot be written: .*log\.file=/,
+        logback.replace("${zookeeper.log.dir}/", `${folder}/zoo.cfg/`),
+        /\/zoo\.cfg\/zookeeper\.log cannot be written: .*log\.file=/,
       ],
     ] as const) {
       const loaded = load(xml);
@@ -196,7 +199,7 @@ describe("a logback.xml beside zoo.cfg", () => {
       for (const source of [
         `file="${folder}/more.xml"`,
         'resource="more.xml"',
-        `url="file://${folder}/more.xml"`,
+        `url="${pathToFileURL(folder).href}/more.xml"`,
       ]) {
         const { config, warnings } = loadBody(
           `<include ${source}/><include optional="true" file="no.xml"/>${root("a")}`,

@@ -1,14 +1,17 @@
 import { mkdirSync, mkdtempSync, realpathSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { resolve } from "node:path";
+import { join, resolve } from "node:path";
 import { expect } from "chai";
 import { loadConfig, type LoadedConfig } from "../../../../src/shell/config/loadConfig.ts";
 import { DynamicFiles } from "../../../../src/shell/config/dynamicFiles.ts";
 import { createLog } from "../../../../src/shell/log/log.ts";
-import { join } from "../../../support/portablePaths.ts";
+import { skipUnless } from "../../../support/platform.ts";
 
 /** An earlier release, as Apache, took these values letter by letter, and put the data there. */
 describe("data in the folder of an earlier release that read a value differently", () => {
+  before(function () {
+    skipUnless(this, "posix");
+  });
   let folder: string;
   const before = process.cwd();
 

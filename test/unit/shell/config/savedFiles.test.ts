@@ -5,7 +5,8 @@ import { loadConfig } from "../../../../src/shell/config/loadConfig.ts";
 import { readJaasSections } from "../../../../src/shell/config/jaasFile.ts";
 import { loadKeyStore } from "../../../../src/shell/tls/keyStore.ts";
 import { meantFolders, meantPorts, refusedTexts } from "../../../support/writtenValues.ts";
-import { join } from "../../../support/portablePaths.ts";
+import { join, toForwardSlashes } from "../../../support/portablePaths.ts";
+import { plainPath } from "../../../../src/shell/config/correctedPath.ts";
 
 const lines = (change: (line: string) => string) => (text: string) =>
   Buffer.from(text.split("\n").map(change).join("\n"));
@@ -35,7 +36,7 @@ describe("files that were saved in other ways give the same result as a clean fi
   let folder: string;
 
   beforeEach(() => {
-    folder = realpathSync(mkdtempSync(join(tmpdir(), "zabra-saved-")));
+    folder = toForwardSlashes(realpathSync(mkdtempSync(join(tmpdir(), "zabra-saved-"))));
     mkdirSync(join(folder, "data"));
     writeFileSync(join(folder, "data", "myid"), "2\n");
   });
@@ -100,7 +101,7 @@ describe("values that Java would read differently", () => {
   const before = process.cwd();
 
   beforeEach(() => {
-    folder = realpathSync(mkdtempSync(join(tmpdir(), "zabra-values-")));
+    folder = toForwardSlashes(realpathSync(mkdtempSync(join(tmpdir(), "zabra-values-"))));
     process.chdir(folder);
   });
   afterEach(() => {
@@ -122,6 +123,10 @@ describe("values that Java would read differently", () => {
       expect(warnings.join("\n")).to.match(warning);
     });
   }
+
+  it("reads a file URL with a drive letter on Windows", () => {
+    expect(plainPath("file:///C:/data", "", [], true).value).to.equal("C:/data");
+  });
 
   for (const [text, port] of meantPorts) {
     it(`${JSON.stringify(text)} means ${port}`, () => {

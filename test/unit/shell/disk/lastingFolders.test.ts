@@ -4,6 +4,7 @@ import { expect } from "chai";
 import type { ServerConfig } from "../../../../src/shell/config/serverConfig.ts";
 import { checkLastingFolders } from "../../../../src/shell/disk/lastingFolders.ts";
 import { join } from "../../../support/portablePaths.ts";
+import { skipUnless } from "../../../support/platform.ts";
 
 const layers = "/var/lib/docker/overlay2";
 /** As proc(5) and fstab(5) have them: root, mount point, type and options of a mount. */
@@ -35,7 +36,8 @@ describe("data folders that a zoo.cfg names", () => {
     return notices.map(({ level, text }) => `${level}: ${text}`);
   }
 
-  it("give a warning with a remedy if they lose their data", () => {
+  it("give a warning with a remedy if they lose their data", function () {
+    skipUnless(this, "posix");
     for (const [dataDir, expected] of [
       ["/tmp/zookeeper", /deleted when the service stops.*backup before you stop/],
       ["/var/tmp/zookeeper", /is below \/var\/tmp, which systems empty/],
@@ -52,7 +54,8 @@ describe("data folders that a zoo.cfg names", () => {
     }
   });
 
-  it("give none if they last, were typed, or go with a zoo.cfg that was made for a test", () => {
+  it("give none if they last, were typed, or go with a zoo.cfg that was made for a test", function () {
+    skipUnless(this, "posix");
     for (const dataDir of ["/var/lib/nowhere", "/named", "/router/data", "/my disk/data"])
       expect(noticesFor(dataDir).join()).to.match(/^info: no data in [^,]*$/);
     expect(noticesFor("/tmp/zookeeper", "/tmp/zookeeper/zoo.cfg").join()).to.match(
@@ -67,7 +70,8 @@ describe("data folders that a zoo.cfg names", () => {
     expect(noticesFor("/tmp/zookeeper", null)).to.deep.equal([]);
   });
 
-  it("refuse an empty database in the place of a disk that is not mounted", () => {
+  it("refuse an empty database in the place of a disk that is not mounted", function () {
+    skipUnless(this, "posix");
     expect(() => noticesFor("/srv/data/zookeeper"))
       .to.throw(
         /dataDir=\/srv\/data\/zookeeper is below \/srv\/data, where .* not mounted, and has no data: mount it/,

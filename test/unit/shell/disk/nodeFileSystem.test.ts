@@ -115,7 +115,8 @@ describe("nodeFileSystem", () => {
     await snapshot.close();
   });
 
-  it("reports a failed write", async () => {
+  it("reports a failed write", async function () {
+    skipUnless(this, "posix");
     writeFileSync(join(folder, "a"), "x");
     const file = await nodeFileSystem.open(join(folder, "a"), "r");
     const error: unknown = await write(file, "y", 0).catch((reason: unknown) => reason);

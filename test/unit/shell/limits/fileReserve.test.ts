@@ -3,8 +3,12 @@ import { connect, createServer, type AddressInfo, type Socket } from "node:net";
 import { expect } from "chai";
 import { FileReserve } from "../../../../src/shell/limits/fileReserve.ts";
 import { logTo } from "../../../support/logTo.ts";
+import { skipUnless } from "../../../support/platform.ts";
 
 describe("FileReserve", () => {
+  before(function () {
+    skipUnless(this, "posix");
+  });
   const sockets: Socket[] = [];
 
   afterEach(() => {

@@ -13,6 +13,7 @@ import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { expect } from "chai";
 import { LogFile, reopenLogFiles } from "../../../../src/shell/log/logFile.ts";
+import { skipUnless } from "../../../support/platform.ts";
 
 describe("LogFile", () => {
   let folder: string;
@@ -79,7 +80,8 @@ describe("LogFile", () => {
     ]);
   });
 
-  it("creates the file again after somebody has removed it", async () => {
+  it("creates the file again after somebody has removed it", async function () {
+    skipUnless(this, "posix");
     await writeUntil(isThere);
     rmSync(path);
     await writeUntil(isThere);
@@ -105,7 +107,8 @@ describe("LogFile", () => {
     expect(linesIn("server.log")).to.deep.equal(["the next line"]);
   });
 
-  it("goes on in the moved file, and says so once, if it cannot open another one", async () => {
+  it("goes on in the moved file, and says so once, if it cannot open another one", async function () {
+    skipUnless(this, "posix");
     await writeUntil(isThere);
     renameSync(path, join(folder, "moved"));
     mkdirSync(path);
