@@ -6,7 +6,13 @@ import { ConfigNotices } from "../config/configNotices.ts";
 import { javaProperties } from "../config/javaProperties.ts";
 import type { Environment } from "../config/jvmOptionPlaces.ts";
 import type { LoadedConfig } from "../config/loadConfig.ts";
-import { readLogback, type Logback, type LogbackTarget, type Lookup } from "../config/logbackFile.ts";
+import {
+  stripFileScheme,
+  readLogback,
+  type Logback,
+  type LogbackTarget,
+  type Lookup,
+} from "../config/logbackFile.ts";
 import type { Settings } from "../config/typedValues.ts";
 import { apachePattern, patternLayout } from "../log/logbackPattern.ts";
 import type { RollingFileConfig } from "../log/logFile.ts";
@@ -69,7 +75,8 @@ export function isUsedByLogback({ file, properties, environment }: Settings, pro
 
 /** Returns the file that logback would read, which Apache's scripts look for in the folder of zoo.cfg. */
 function logbackPath(context: Context): string | null {
-  const named = context.properties.get("logback.configurationFile")?.value.replace(/^file:(\/\/(?=\/))?/, "");
+  const written = context.properties.get("logback.configurationFile")?.value;
+  const named = written === undefined ? undefined : stripFileScheme(written);
   if (named !== undefined && existsSync(named)) return named;
   // A plain name may mean the file beside zoo.cfg, where Apache's scripts let Java look.
   const found =

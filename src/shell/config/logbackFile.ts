@@ -122,8 +122,7 @@ class LogbackReader {
     const path =
       this.#attribute(element, "file") ||
       this.#attribute(element, "resource") ||
-      // The slash before a Windows drive letter is not part of the path.
-      (/^file:(?:\/\/(?=\/))?(?:\/(?=[A-Za-z]:\/))?(.*)/.exec(url)?.[1] ?? "");
+      (url.startsWith("file:") ? stripFileScheme(url) : "");
     const text = path === "" ? null : this.#world.readFile(path);
     if (text === null && this.#attribute(element, "optional") !== "true")
       this.warnings.push(`<${element.name}> is ignored: ${path || "its URL"} cannot be read`);
@@ -237,4 +236,9 @@ class LogbackReader {
     }
     return after;
   }
+}
+
+/** Converts a file URL to a path as logback does. The slash before a Windows drive letter is dropped. */
+export function stripFileScheme(text: string): string {
+  return text.replace(/^file:(?:\/\/(?=\/))?(?:\/(?=[A-Za-z]:\/))?/, "");
 }

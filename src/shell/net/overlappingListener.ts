@@ -3,7 +3,7 @@ import { networkInterfaces } from "node:os";
 import { clearTimeout, setImmediate, setTimeout } from "../../node/realTime.ts";
 import { addressesToListenOn } from "./hostAddresses.ts";
 
-/** The kernel accepts a local connection at once. Windows takes two seconds to refuse one, except on loopback. */
+/** A local connection is accepted at once. Windows takes two seconds to refuse one, except on loopback. */
 const connectTimeoutMs = 100;
 
 /**
