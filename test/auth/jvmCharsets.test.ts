@@ -1,12 +1,12 @@
 import { createHash } from "node:crypto";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { join } from "node:path";
 import { expect } from "chai";
 import { connect, NoAuthError, type ZooKeeper } from "../../src/client/node/nodeClient.ts";
 import { loadConfig } from "../../src/shell/config/loadConfig.ts";
 import { createLog } from "../../src/shell/log/log.ts";
 import { runServer, type Server } from "../../src/shell/server/server.ts";
+import { join } from "../support/portablePaths.ts";
 
 const credentials = "bob:päсs";
 const idOf = (text: string): string => `bob:${createHash("sha1").update(text).digest("base64")}`;

@@ -1,11 +1,11 @@
 import { createHash } from "node:crypto";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { join } from "node:path";
 import { expect } from "chai";
 import { startServer, type StartedServer } from "../../src/index.ts";
 import { logTo } from "../support/logTo.ts";
 import { int, RawClient, text } from "../support/rawClient.ts";
+import { join } from "../support/portablePaths.ts";
 
 const opSasl = 102;
 const md5 = (...parts: (string | Buffer)[]): Buffer => {

@@ -3,7 +3,6 @@ import { once } from "node:events";
 import { cpSync, mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { createServer } from "node:net";
 import { tmpdir } from "node:os";
-import { join } from "node:path";
 import { expect } from "chai";
 import { QuorumConfig } from "../../src/core/quorum/quorumConfig.ts";
 import { DynamicFiles } from "../../src/shell/config/dynamicFiles.ts";
@@ -16,6 +15,7 @@ import { connectClient } from "../client/nodeClient.ts";
 import { freePortsInARow } from "../support/freePorts.ts";
 import { configOf, reconfigure } from "../support/reconfigure.ts";
 import { serving, synced, TestMember, tickKeys } from "./testEnsemble.ts";
+import { join } from "../support/portablePaths.ts";
 
 const superUser = "super:secret";
 

@@ -3,9 +3,7 @@ import { mkdir, mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
 import { once } from "node:events";
 import { createServer } from "node:net";
 import { tmpdir } from "node:os";
-import { join } from "node:path";
 import { connect as connectTls } from "node:tls";
-import { fileURLToPath } from "node:url";
 import { expect } from "chai";
 import { runServer } from "../../src/shell/server/server.ts";
 import { loadConfig } from "../../src/shell/config/loadConfig.ts";
@@ -15,6 +13,7 @@ import { configOf, reconfigure, type Reconfiguration } from "../support/reconfig
 import { RawClient } from "../support/rawClient.ts";
 import { serving, TestMember, word, tickKeys } from "./testEnsemble.ts";
 import { skipUnless } from "../support/platform.ts";
+import { fileURLToPath, join } from "../support/portablePaths.ts";
 
 const superUser = "super:secret";
 const superDigest = `super:${createHash("sha1").update(superUser).digest("base64")}`;

@@ -1,5 +1,5 @@
+import { spawnSync } from "node:child_process";
 import { existsSync, mkdtempSync, rmSync, symlinkSync } from "node:fs";
-import { createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 
@@ -7,28 +7,33 @@ const isPosix = process.platform !== "win32";
 
 /** What some tests need and some systems lack: whether this system has it, and its description. */
 const features = {
-  linux: [process.platform === "linux" && existsSync("/proc/self"), "Linux and its /proc"],
-  posix: [isPosix, "a POSIX system: its shell, tools, file names or error codes"],
-  signals: [isPosix, "POSIX signals"],
-  fileModes: [isPosix, "POSIX file modes and owners"],
-  root: [process.getuid?.() === 0, "root privileges"],
-  symlinks: [isPosix || canCreateSymlinks(), "permission to create symbolic links"],
-  ipv6: [await canListenOn("::1"), "IPv6 on the loopback interface"],
-  loopbackRange: [await canListenOn("127.0.0.2"), "loopback addresses other than 127.0.0.1"],
+  linux: [() => process.platform === "linux" && existsSync("/proc/self"), "Linux and its /proc"],
+  posix: [() => isPosix, "a POSIX system: its shell, tools, file names or error codes"],
+  signals: [() => isPosix, "POSIX signals"],
+  fileModes: [() => isPosix, "POSIX file modes and owners"],
+  root: [() => process.getuid?.() === 0, "root privileges"],
+  symlinks: [() => isPosix || canCreateSymlinks(), "permission to create symbolic links"],
+  ipv6: [() => canListenOn("::1"), "IPv6 on the loopback interface"],
+  loopbackRange: [() => canListenOn("127.0.0.2"), "loopback addresses other than 127.0.0.1"],
 } as const;
 
 type Feature = keyof typeof features;
 
+const results = new Map<Feature, boolean>();
+
 export function hasFeature(feature: Feature): boolean {
-  return features[feature][0];
+  const result = results.get(feature) ?? features[feature][0]();
+  results.set(feature, result);
+  return result;
 }
 
 /** Skips the test, or the whole suite if called in `before`, and prints why, unless all features exist. */
 export function skipUnless(context: Mocha.Context, ...needed: readonly Feature[]): void {
   const missing = needed.find((feature) => !hasFeature(feature));
   if (missing === undefined) return;
-  const { test } = context;
-  const title = (test?.type === "test" ? test : test?.parent)?.fullTitle();
+  // In a hook, `test` is the hook itself and `currentTest` is set.
+  const { test, currentTest } = context;
+  const title = (currentTest === undefined ? test : test?.parent)?.fullTitle();
   process.stdout.write(`skipped: ${title}: needs ${features[missing][1]}\n`);
   context.skip();
 }
@@ -57,11 +62,11 @@ function canCreateSymlinks(): boolean {
   }
 }
 
-/** macOS reports 127.0.0.1/8 but has only one address, so the list of interfaces is not enough. */
-function canListenOn(address: string): Promise<boolean> {
-  const server = createServer();
-  return new Promise((resolve) => {
-    server.once("error", () => resolve(false));
-    server.listen(0, address, () => server.close(() => resolve(true)));
-  });
+/**
+ * macOS reports 127.0.0.1/8 but has only one address, so the list of interfaces is not enough. A child
+ * process tries the address, because Node cannot listen synchronously.
+ */
+function canListenOn(address: string): boolean {
+  const script = `require("node:net").createServer().listen(0, "${address}", () => process.exit(0))`;
+  return spawnSync(process.execPath, ["--eval", script]).status === 0;
 }

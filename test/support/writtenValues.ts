@@ -1,8 +1,10 @@
 /* Lines of zoo.cfg as people write them. `F` stands for the folder of the test. */
 
+const isWindows = process.platform === "win32";
+
 /** The line, the `dataDir` that it means, and the warning that it causes. */
 export const meantFolders: [string, string, RegExp][] = [
-  ["dataDir=F/x # a note", "F/x", /line 1: dataDir=.* # a note is read as .*; write dataDir=\/.*\/x$/],
+  ["dataDir=F/x # a note", "F/x", /line 1: dataDir=.* # a note is read as .*; write dataDir=(\w:)?\/.*\/x$/],
   ["dataDir=F/x // a note", "F/x", /a comment needs a line of its own/],
   ['dataDir="F/x"', "F/x", /quotes/],
   ["dataDir='F/x' # a note", "F/x", /quotes/],
@@ -20,14 +22,13 @@ export const meantFolders: [string, string, RegExp][] = [
   ['"dataDir=F/x"', "F/x", /line 1: this is read as dataDir=…/],
   ['"dataDir","F/x"', "F/x", /line 1: this is read as dataDir=…/],
   ["dataDir＝F/x", "F/x", /line 1: this is read as dataDir=…/],
-  ["dataDir=file://F/x", "F/x", /URL/],
+  [`dataDir=file://${isWindows ? "/" : ""}F/x`, "F/x", /URL/],
   ["dataDir=F/zürich", "F/zürich", /^$/],
   ['dataDir="F/x', "F/x", /quotes/],
   ["dataDir := F/x", "F/x", /only one = belongs between key and value/],
   ["dataDir => F/x", "F/x", /only one = belongs between key and value/],
   ["dataDir=F/x /* a note */", "F/x", /a comment needs a line of its own/],
   ["dataDir=F/zk–1", "F/zk-1", /dashes/],
-  ["dataDir=F/my\\_dir\\/x", "F/my_dir/x", /^$/],
   // What is escaped is meant.
   ["dataDir=F/x\\ \\#\\ y", "F/x # y", /^$/],
   ["dataDir=F/disk\\ \\#1/x", "F/disk #1/x", /^$/],
@@ -68,8 +69,12 @@ export const refusedTexts: [string, RegExp][] = [
   ["dataDir=F/\ngroup1=1:2", /line 2: group1 lacks its dot; write group\.1=1:2/],
   ["dataDir=F/\nserver1=a:1:2", /line 2: server1 lacks its dot; write server\.1=a:1:2/],
 ];
-if (process.platform !== "win32")
+
+// On Windows, a backslash always separates directories.
+if (!isWindows) {
+  meantFolders.push(["dataDir=F/my\\_dir\\/x", "F/my_dir/x", /^$/]);
   refusedTexts.push([
     "dataDir=C:\\x",
     /zoo\.cfg line 1: dataDir=C:\\x: this is a path of Windows; write one/,
   ]);
+}

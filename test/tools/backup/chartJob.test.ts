@@ -3,12 +3,13 @@ import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "nod
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect } from "chai";
+import { skipUnless } from "../../support/platform.ts";
 
 describe("the chart's restore job", () => {
   let directory = "";
 
   before(function () {
-    if (process.platform === "win32") this.skip();
+    skipUnless(this, "posix");
     directory = mkdtempSync(join(tmpdir(), "zabra-job-"));
     for (const volume of ["super", "conf", "backups"]) mkdirSync(join(directory, volume));
     writeFileSync(join(directory, "super", "password"), "secret");

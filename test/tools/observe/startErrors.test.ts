@@ -1,8 +1,7 @@
 import { expect } from "chai";
 import { writeFileSync } from "node:fs";
-import { join } from "node:path";
-import { fileURLToPath } from "node:url";
 import { ObservedEnsemble } from "./observedEnsemble.ts";
+import { fileURLToPath, join } from "../../support/portablePaths.ts";
 
 const stores = fileURLToPath(new URL("../../fixtures/tls/", import.meta.url));
 

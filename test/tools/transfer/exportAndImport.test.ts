@@ -9,6 +9,8 @@ import { expect } from "chai";
 import { connect, NoAuthError, type ZooKeeper } from "../../../src/client/node/nodeClient.ts";
 import { startServer, type StartedServer } from "../../../src/index.ts";
 import { runTool, spawnTool } from "../toolProgram.ts";
+import { skipUnless } from "../../support/platform.ts";
+import { shellWord } from "../../../src/shell/shellWord.ts";
 
 describe("zabra export and zabra import", function () {
   this.timeout(60_000);
@@ -85,7 +87,7 @@ describe("zabra export and zabra import", function () {
       server.connectString,
     );
     expect(below.stderr).to.include(
-      `zabra export http://127.0.0.1:8080 --path /lease --output ${file} --auth`,
+      `zabra export http://127.0.0.1:8080 --path /lease --output ${shellWord(file)} --auth`,
     );
     writeFileSync(file, '{"path":"/lease","data":"x","ttlMs":3600000}\n');
     const imported = await importFile();
@@ -113,7 +115,7 @@ describe("zabra export and zabra import", function () {
   });
 
   it("take the end of their reader for no fault", async function () {
-    if (process.platform === "win32") this.skip();
+    skipUnless(this, "posix");
     for (let i = 0; i < 100; i++) await zk.create(`/large-${i}`, new Uint8Array(10_000));
     for (const words of [["export"], ["shell", "find", "/", "*"], ["shell", "get", "/large-0"]]) {
       const [name, ...rest] = words;
@@ -125,7 +127,7 @@ describe("zabra export and zabra import", function () {
   });
 
   it("replace no pipe or link by a file, and keep the rights of a file", async function () {
-    if (process.platform === "win32") this.skip();
+    skipUnless(this, "posix");
     const [pipe, link] = ["pipe", "link"].map((name) => join(folder, name));
     execFileSync("mkfifo", [pipe]);
     writeFileSync(file, "", { mode: 0o600 });

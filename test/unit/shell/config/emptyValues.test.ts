@@ -1,9 +1,11 @@
 import { mkdirSync, mkdtempSync, realpathSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
+import { resolve } from "node:path";
 import { expect } from "chai";
 import { loadConfig, type LoadedConfig } from "../../../../src/shell/config/loadConfig.ts";
 import type { ListenAddress } from "../../../../src/shell/config/serverConfig.ts";
 import { join, toForwardSlashes } from "../../../support/portablePaths.ts";
+import { escapedPath } from "../../../../src/shell/config/correctedPath.ts";
 
 /** What is left of a template whose variable is unset. */
 describe("empty values of zoo.cfg", () => {
@@ -84,16 +86,16 @@ describe("empty values of zoo.cfg", () => {
       fill("data", "snapshot.0");
       fill("cwd", "log.1");
       const { config, warnings } = load(text);
-      expect(config.disk.dataLogDir).to.equal(join(folder, "cwd"));
+      expect(config.disk.dataLogDir).to.equal(resolve(folder, "cwd"));
       expect(warnings).to.have.length(1);
-      expect(warnings[0]).to.include(`write dataLogDir=${folder}/cwd`);
+      expect(warnings[0]).to.include(`write dataLogDir=${escapedPath(folder)}/cwd`);
     });
 
     it("means dataDir if that is the working directory and has logs, with a warning", () => {
       fill("data", "snapshot.0", "log.1");
       process.chdir(join(folder, "data"));
       const { config, warnings } = load(text);
-      expect(config.disk.dataLogDir).to.equal(join(folder, "data"));
+      expect(config.disk.dataLogDir).to.equal(resolve(folder, "data"));
       expect(warnings).to.have.length(1);
     });
 
@@ -101,9 +103,9 @@ describe("empty values of zoo.cfg", () => {
       fill("data", "snapshot.0", "log.1");
       fill("cwd", "log.1");
       expect(() => load(text))
-        .to.throw(`${folder}/cwd/version-2`)
+        .to.throw(resolve(folder, "cwd/version-2"))
         .with.property("message")
-        .that.includes(`${folder}/data/version-2`);
+        .that.includes(resolve(folder, "data/version-2"));
     });
 
     it("is refused if the working directory is the data folder of another server", () => {

@@ -13,14 +13,14 @@ describe("data in the folder of an earlier release that read a value differently
     skipUnless(this, "posix");
   });
   let folder: string;
-  const before = process.cwd();
+  const initialDirectory = process.cwd();
 
   beforeEach(() => {
     folder = realpathSync(mkdtempSync(join(tmpdir(), "zabra-misread-")));
     process.chdir(folder);
   });
   afterEach(() => {
-    process.chdir(before);
+    process.chdir(initialDirectory);
     rmSync(folder, { recursive: true, force: true });
   });
 
