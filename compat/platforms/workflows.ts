@@ -1,0 +1,15 @@
+// Checks the GitHub Actions workflows with actionlint: npx tsx compat/platforms/workflows.ts
+import { spawnSync } from "node:child_process";
+import { readdirSync } from "node:fs";
+import { fileURLToPath } from "node:url";
+import { installed } from "../engines/kubernetesTools.ts";
+
+const cwd = fileURLToPath(new URL("../../.github/workflows", import.meta.url));
+
+installed(["actionlint=1.7.12"]);
+const files = readdirSync(cwd);
+const failed = files.filter(
+  (file) => spawnSync("actionlint", [file], { cwd, stdio: "inherit" }).status !== 0,
+);
+process.stdout.write(`${files.length - failed.length} passed, ${failed.length} failed\n`);
+process.exitCode = failed.length === 0 ? 0 : 1;
