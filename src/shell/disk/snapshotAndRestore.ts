@@ -1,12 +1,10 @@
-import { randomInt } from "node:crypto";
 import { join } from "node:path";
 import type { RestoredState } from "../../core/server/upkeep/restoredState.ts";
 import type { ZooKeeperServer } from "../../core/server/zooKeeperServer.ts";
 import type { SnapshotSource } from "../../core/storage/storageInterfaces.ts";
 import type { PreparedState, ServerStorage } from "../../core/storage/storage.ts";
 import { errorText } from "../../core/thrown.ts";
-import { DataTree } from "../../core/tree/dataTree.ts";
-import { legacyCharsets } from "../../node/jvmCharsets.ts";
+import type { DataTree } from "../../core/tree/dataTree.ts";
 import type { MemoryGuard } from "../limits/memoryGuard.ts";
 import { delay, steadyMs } from "../../node/realTime.ts";
 import type { ServerContext } from "../running/serverContext.ts";
@@ -18,6 +16,7 @@ export interface RunningDataHost {
   readonly context: ServerContext;
   readonly storage: ServerStorage;
   readonly memory: Pick<MemoryGuard, "isShortNow" | "reclaim">;
+  createTree(): DataTree;
   /** Puts a restored state in place of the present one on a standalone server. */
   replaceAlone(state: RestoredState, prepared: PreparedState): Promise<void>;
   /** Passes a snapshot on to the leader, see `RestoreViaLeader.pass`. */
@@ -182,7 +181,7 @@ export class RunningData implements LiveData {
       {
         context,
         storage,
-        emptyTree: () => new DataTree({ ...context.config.tree, legacyCharsets }, randomInt(2 ** 32)),
+        emptyTree: () => this.#host.createTree(),
         mayBelong: () => this.#openSeries(sid) !== null,
         before: (digest) => this.#before(digest, sid),
         restored: (digest, done) => {

@@ -1,3 +1,4 @@
+import { randomInt } from "node:crypto";
 import type { Socket } from "node:net";
 import type { QuorumPeer } from "../../core/peer/quorumPeer.ts";
 import { hostsOf } from "../../core/quorum/quorumConfig.ts";
@@ -12,7 +13,7 @@ import { loadData, type LoadedData } from "../disk/loadData.ts";
 import { clientKerberos } from "../config/jaasFile.ts";
 import type { KerberosLogins } from "../kerberos/kerberosLogins.ts";
 import type { LiveData } from "../disk/liveData.ts";
-import { RunningData } from "../disk/snapshotAndRestore.ts";
+import type { RunningData } from "../disk/snapshotAndRestore.ts";
 import { ServerDisk, type DurableDisk } from "../disk/serverDisk.ts";
 import { DueTimer } from "../running/dueTimer.ts";
 import { FileReserve } from "../limits/fileReserve.ts";
@@ -38,6 +39,8 @@ import { serverLog } from "../log/serverLog.ts";
 import { setImmediate } from "../../node/realTime.ts";
 import { ServingRole } from "./servingRole.ts";
 import { TreeCompaction } from "../running/treeCompaction.ts";
+import { DataTree } from "../../core/tree/dataTree.ts";
+import { legacyCharsets } from "../../node/jvmCharsets.ts";
 
 export interface RunHooks {
   readonly log: Log;
@@ -81,7 +84,13 @@ export class Server {
   #audit: ServerAudit | null = null;
   readonly #seams: TestSeams | undefined;
   readonly #guest: Guest | undefined;
-  readonly #data: RunningData;
+  #data: Promise<RunningData> | null = null;
+  /** Snapshot and restore while the server runs. */
+  readonly liveData: LiveData = {
+    role: async () => (await this.#loadRunningData()).role(),
+    snapshot: async () => (await this.#loadRunningData()).snapshot(),
+    restore: async (pieces, bytes) => (await this.#loadRunningData()).restore(pieces, bytes),
+  };
   /** Loads the data during the start; null before and after. */
   #loader: TreeLoader | null = null;
 
@@ -121,14 +130,6 @@ export class Server {
     this.#pauses = new PauseMonitor(config.jvmPause, log, (pauseMs) => {
       this.#machines.core?.metrics.percentiles.jvmPauseTimeMs.add(pauseMs);
     });
-    this.#data = new RunningData({
-      context: this.#context,
-      storage: this.#disk.storage,
-      memory: this.#memory,
-      replaceAlone: async (state, prepared) => this.#roles?.replaceAlone(state, prepared),
-      passRestore: async (pieces, bytes) =>
-        this.#member?.passRestore(pieces, bytes) ?? "this server has no leader",
-    });
     this.#operations = new Operations(seams?.httpOnDemand === true, {
       ...this.#context,
       view: () => this.#roles?.view ?? null,
@@ -136,7 +137,7 @@ export class Server {
       health: () => ({ ...this.health, guest }),
       clients: this.#clients,
       ...this.#toldToConsole,
-      liveData: this.#data,
+      liveData: this.liveData,
       guest,
     });
     seams?.opened({ context: this.#context, admit: (accepted) => this.#clients.accept(accepted) });
@@ -179,9 +180,21 @@ export class Server {
     };
   }
 
-  /** Snapshot and restore while the server runs. */
-  get liveData(): LiveData {
-    return this.#data;
+  /** Loads the code for snapshot and restore on first use, because few servers need it. */
+  #loadRunningData(): Promise<RunningData> {
+    return (this.#data ??= import("../disk/snapshotAndRestore.ts").then(
+      ({ RunningData }) =>
+        new RunningData({
+          context: this.#context,
+          storage: this.#disk.storage,
+          memory: this.#memory,
+          createTree: () =>
+            new DataTree({ ...this.#context.config.tree, legacyCharsets }, randomInt(2 ** 32)),
+          replaceAlone: async (state, prepared) => this.#roles?.replaceAlone(state, prepared),
+          passRestore: async (pieces, bytes) =>
+            this.#member?.passRestore(pieces, bytes) ?? "this server has no leader",
+        }),
+    ));
   }
 
   /** Port of the AdminServer. -1 if it is off. Resolves when the port is open. */
@@ -328,7 +341,7 @@ export class Server {
       closeDoor: () => roles.closeDoor(),
       clientAddressIs: (address) => this.#clients.addressIs(address),
       diskFailed: (error) => this.#disk.failed(error),
-      restore: (pieces, bytes, sid) => this.#data.takeRestore(pieces, bytes, sid),
+      restore: async (pieces, bytes, sid) => (await this.#loadRunningData()).takeRestore(pieces, bytes, sid),
     }));
   }
 
