@@ -80,8 +80,10 @@ export class HttpPort {
     this.#options = options;
     // Node's own limits for the length of a request are off: they would cut a long upload.
     const limits = { keepAliveTimeout: options.idleMs, requestTimeout: 0, headersTimeout: 0 };
-    this.#http = createHttpServer(limits, (request, response) => this.#answer(request, response));
     const webSockets = options.webSockets ?? null;
+    const shouldUpgradeCallback = (request: IncomingMessage): boolean => this.#canUpgrade(request);
+    const httpOptions = { ...limits, shouldUpgradeCallback };
+    this.#http = createHttpServer(httpOptions, (request, response) => this.#answer(request, response));
     if (webSockets !== null)
       this.#http.on("upgrade", (request: IncomingMessage, socket: Socket, head: Buffer) =>
         this.#upgrade(webSockets, request, socket, head),
@@ -157,13 +159,18 @@ export class HttpPort {
     this.#routes.answer(request, response, connection);
   }
 
+  #canUpgrade({ socket, headers, url = "" }: IncomingMessage): boolean {
+    return (
+      this.#bySocket.get(socket)?.isSpare === false &&
+      headers.upgrade?.toLowerCase() === "websocket" &&
+      this.#options.webSockets?.has(url.split("?")[0]) === true
+    );
+  }
+
   #upgrade(webSockets: WebSocketPaths, request: IncomingMessage, socket: Socket, head: Buffer): void {
     const connection = this.#bySocket.get(socket);
     if (connection === undefined) return void socket.destroy();
-    const isWebSocket = request.headers.upgrade?.toLowerCase() === "websocket";
-    const [path] = (request.url ?? "").split("?");
-    if (connection.isSpare || !isWebSocket || !webSockets.has(path))
-      return this.#answerAsUsual(request, socket, head);
+    if (!this.#canUpgrade(request)) return this.#answerAsUsual(request, socket, head);
     this.#connections.delete(connection);
     socket.on("error", ignore);
     socket.setTimeout(0);
@@ -173,6 +180,9 @@ export class HttpPort {
   /**
    * Answers a request that offers another protocol as if it did not. Node has stopped reading HTTP from its
    * connection, so it gets the head once more, without the offer. Java's client makes one with each request.
+   *
+   * Only runs on a Node without `shouldUpgradeCallback`, such as Node 20. It would fail on Node 26, which
+   * consumes the body of such a request.
    */
   #answerAsUsual(
     { method, url, httpVersion, rawHeaders }: IncomingMessage,
