@@ -66,10 +66,10 @@ function place(settings: Settings, key: string, folder: string): string {
 
 function kindOf(path: string, where: string): "folder" | "missing" | "other" {
   try {
-    const stat = statSync(path, { throwIfNoEntry: false });
-    if (stat === undefined) return "missing";
-    return stat.isDirectory() ? "folder" : "other";
+    // Since Node 22, `throwIfNoEntry: false` would also hide ENOTDIR.
+    return statSync(path).isDirectory() ? "folder" : "other";
   } catch (error) {
+    if (errorCode(error) === "ENOENT") return "missing";
     throw fileError(`${where}: ${path} cannot be used`, error, "DATA_FOLDER");
   }
 }
