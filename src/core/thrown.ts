@@ -48,7 +48,7 @@ export function firstSentence(error: unknown): string {
  * - ERR_SSL_<REASON>: OpenSSL has failed while a write was waiting. Node's code is then always EPROTO.
  */
 export function codeOfText(error: Error): string {
-  const reason = /:SSL routines:\w*:([a-z\d ]+)/.exec(error.message)?.[1];
+  const reason = /:SSL routines:\w*:([a-z\d /]+)/.exec(error.message)?.[1];
   if (reason !== undefined) return `ERR_SSL_${reason.toUpperCase().replaceAll(" ", "_")}`;
   const status = /^Unexpected server response: (\d+)$/.exec(error.message)?.[1];
   return status === undefined ? "" : `HTTP_${status}`;

@@ -1,3 +1,4 @@
+import { generateKeyPairSync } from "node:crypto";
 import { once } from "node:events";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { connect } from "node:net";
@@ -6,6 +7,7 @@ import { join } from "node:path";
 import { Duplex } from "node:stream";
 import { connect as connectTls, type ConnectionOptions } from "node:tls";
 import { expect } from "chai";
+import { connect as connectClient } from "../../src/client/node/nodeClient.ts";
 import { startServer, type StartedServer } from "../../src/index.ts";
 import { makeCertificate, type TestCertificate } from "../support/certificates.ts";
 import { logTo } from "../support/logTo.ts";
@@ -181,6 +183,16 @@ describe("log lines about TLS", () => {
     socket.write("srvr");
     expect(String((await once(socket, "data"))[0])).to.include("Zookeeper version");
     socket.destroy();
+  });
+
+  it("do not appear for RSA keys of 1024 bits, which server and client accept on every Node", async () => {
+    const { privateKey: key } = generateKeyPairSync("rsa", { modulusLength: 1024 });
+    const own = makeCertificate({ issuer: ca, key, hosts: ["127.0.0.1"] });
+    await start(own);
+    const tls = { ca: ca.certPem, cert: own.certPem, key: own.keyPem };
+    const zk = await connectClient(`127.0.0.1:${server.securePort}`, { tls });
+    await zk.close();
+    expect(lines.filter((text) => /weak|refused/.test(text))).to.deep.equal([]);
   });
 
   it("explain the refusal of a client where there are two authorities of one name", async () => {

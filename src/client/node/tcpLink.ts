@@ -11,6 +11,7 @@ import { checkOptions, flag, type OptionKind, type OptionKinds } from "../../cor
 import { linkOver } from "./nodeWorld.ts";
 import type { TlsForm } from "./tlsForm.ts";
 import type { Link, LinkEvents, ServerAddress } from "../clientWorld.ts";
+import { withClientSecurityLevel } from "../../node/securityLevel.ts";
 
 /** The same for each connection. */
 export interface TlsSettings {
@@ -46,7 +47,7 @@ export function tlsSettingsOf(tls: TlsForm): TlsSettings {
       throw new Error(`${cert === undefined ? "key without cert" : "cert without key"}; write both`);
     // Node takes all views of bytes, but its types know Buffer alone.
     const pems: object = { ca, cert, key };
-    const secureContext = createSecureContext(pems);
+    const secureContext = createSecureContext(withClientSecurityLevel(pems));
     return { secureContext, checkServerIdentity: anyName ? () => undefined : checkName };
   } catch (error) {
     throw new TypeError(`the option tls cannot be used: ${asError(error).message}`, { cause: error });

@@ -1,10 +1,12 @@
 import type { X509Certificate } from "node:crypto";
 
 import { DerError, DerReader } from "./derReader.ts";
-import { createSecureContext, type SecureContextOptions } from "node:tls";
+import { createSecureContext } from "node:tls";
 import { errorText, isError } from "../../core/thrown.ts";
 import type { KeyStoreEntry } from "./keyStore.ts";
 import { Notice, ZabraError } from "../../core/zabraError.ts";
+import { withSecurityLevel } from "../../node/securityLevel.ts";
+import { hasWeakHash } from "./revocation/signedBy.ts";
 
 /** Side that shows a certificate: the one that accepts a connection, or the one that opens it. */
 export type KeyUse = "server" | "client";
@@ -90,20 +92,6 @@ export function isWithin({ fromMs, untilMs }: Span, nowMs: number): boolean {
   return fromMs <= nowMs && nowMs < untilMs;
 }
 
-/** Makes OpenSSL accept weak certificates from both sides. It must be combined with a list of ciphers. */
-const WEAKEST = "@SECLEVEL=0";
-
-/** Returns a context with the same ciphers and protocols that also accepts certificates signed with SHA-1. */
-export function withWeakCertificates(context: SecureContextOptions): SecureContextOptions {
-  const { ciphers = "" } = context;
-  const isOnly13 = ciphers.split(":").every((suite) => suite.startsWith("TLS_"));
-  // Besides TLS 1.3 suites, the list needs a TLS 1.2 one for the level to work. `minVersion` keeps TLS 1.2
-  // off.
-  return isOnly13
-    ? { ...context, ciphers: `${ciphers}:DEFAULT:${WEAKEST}`, minVersion: "TLSv1.3" }
-    : { ...context, ciphers: `${ciphers}:${WEAKEST}` };
-}
-
 /** Shorter RSA keys are refused by the JVM as well. */
 const RSA_BITS_MIN = 1024;
 
@@ -115,18 +103,18 @@ export function usableKeys(entries: readonly KeyStoreEntry[]): { keys: KeyStoreE
   const keys: KeyStoreEntry[] = [];
   const warnings: Notice[] = [];
   for (const entry of entries) {
-    const error = refusalOf(entry);
-    if (error === null) {
+    const weakness = findRejection(entry, 1) ?? findWeakSignature(entry);
+    if (weakness === null) {
       keys.push(entry);
       continue;
     }
     const { where } = entry;
-    const isWeak = isLongEnough(entry) && refusalOf(entry, `DEFAULT:${WEAKEST}`) === null;
+    const isWeak = isLongEnough(entry) && findRejection(entry, 0) === null;
     if (isWeak) keys.push({ ...entry, isWeak });
     const consequence = isWeak
       ? "it is served all the same, and clients with such certificates are let in"
       : "it cannot be served";
-    const reason = `${where}: its certificate is too weak for OpenSSL (${reasonOf(error)}): ${consequence}`;
+    const reason = `${where}: its certificate is too weak for OpenSSL (${weakness}): ${consequence}`;
     warnings.push(new Notice("warn", reason, "make a new one, signed with SHA-256"));
   }
   if (keys.length === 0)
@@ -134,13 +122,28 @@ export function usableKeys(entries: readonly KeyStoreEntry[]): { keys: KeyStoreE
   return { keys, warnings };
 }
 
-function refusalOf({ key, cert }: KeyStoreEntry, ciphers?: string): unknown {
+/** Returns OpenSSL's reason for rejecting a key at a security level, or null if it accepts the key. */
+function findRejection({ key, cert }: KeyStoreEntry, level: 0 | 1): string | null {
   try {
-    createSecureContext({ key, cert, ca: [], ...(ciphers === undefined ? {} : { ciphers }) });
+    createSecureContext(withSecurityLevel({ key, cert, ca: [] }, level));
     return null;
   } catch (error) {
-    return error;
+    return reasonOf(error);
   }
+}
+
+/**
+ * OpenSSL 3.0 rejects its own chain for a weak signature, but OpenSSL 3.5 only rejects the peer's. Neither
+ * checks the signature of a self-signed certificate.
+ */
+function findWeakSignature({ chain }: KeyStoreEntry): string | null {
+  for (const { raw, subject, issuer } of chain) {
+    if (subject === issuer) continue;
+    const fields = new DerReader(raw).enter();
+    fields.read();
+    if (hasWeakHash(fields.read().content)) return "signed with SHA-1 or MD5";
+  }
+  return null;
 }
 
 function isLongEnough({ chain }: KeyStoreEntry): boolean {

@@ -9,8 +9,9 @@ import { chooseKeys } from "./keyChoice.ts";
 import { loadKeyStore, loadTrustStore, type KeyStoreEntry, type ReadFile } from "./keyStore.ts";
 import { protocolOptions } from "./tlsProtocols.ts";
 import { selectStores, type TlsRole, type TlsSettings } from "./tlsDefaults.ts";
-import { usableKeys, withWeakCertificates } from "./certificateUse.ts";
+import { usableKeys } from "./certificateUse.ts";
 import { wallMs } from "../../node/realTime.ts";
+import { withSecurityLevel } from "../../node/securityLevel.ts";
 
 /** Resumed sessions are bound to this value, so a ticket from another port of this process is invalid. */
 const SESSION_CONTEXT = {
@@ -97,7 +98,7 @@ export function contextWith(
   keys: readonly KeyStoreEntry[],
 ): SecureContextOptions {
   const chosen = { ...context, key: keys.map(({ key }) => key), cert: keys.map(({ cert }) => cert) };
-  return keys.some(({ isWeak }) => isWeak === true) ? withWeakCertificates(chosen) : chosen;
+  return withSecurityLevel(chosen, keys.some(({ isWeak }) => isWeak === true) ? 0 : 1);
 }
 
 /** Refuses security options that do not exist here. If they were ignored, an operator would rely on them. */

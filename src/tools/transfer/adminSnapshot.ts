@@ -6,6 +6,7 @@ import { delay } from "../../node/realTime.ts";
 import { ZabraError } from "../../core/zabraError.ts";
 import type { ConnectionForm } from "../connection/connectionForm.ts";
 import { connectOptions } from "../connection/openConnection.ts";
+import { withClientSecurityLevel } from "../../node/securityLevel.ts";
 
 /** How long a server may be silent. It writes the whole snapshot before it sends the first byte. */
 const silenceMsMax = 10 * 60_000;
@@ -53,7 +54,7 @@ export async function askForSnapshot(
     headers: login === undefined ? {} : { authorization: authorizationOf(login) },
     agent: false,
     signal,
-    ...pems,
+    ...withClientSecurityLevel(pems),
     ...(anyName === true ? { checkServerIdentity: () => undefined } : {}),
   };
   const refusals: string[] = [];

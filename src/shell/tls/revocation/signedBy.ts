@@ -17,6 +17,8 @@ const hashes: Readonly<Record<string, string | null>> = {
   "1.3.101.113": null, // Ed448
 };
 
+const pssOid = "1.2.840.113549.1.1.10";
+
 /** Hash functions by their own identifiers, for RSASSA-PSS. */
 const hashNames: Readonly<Record<string, string>> = {
   "1.3.14.3.2.26": "sha1",
@@ -37,7 +39,7 @@ export interface SignedBytes {
 export function isSignedBy(key: KeyObject, { signed, algorithm, signature }: SignedBytes): Promise<boolean> {
   const reader = new DerReader(algorithm);
   const oid = reader.readOid();
-  const isPss = oid === "1.2.840.113549.1.1.10";
+  const isPss = oid === pssOid;
   const form: { hash: string | null | undefined; options: Partial<VerifyKeyObjectInput> } = isPss
     ? readPss(reader)
     : { hash: hashes[oid], options: {} };
@@ -48,6 +50,18 @@ export function isSignedBy(key: KeyObject, { signed, algorithm, signature }: Sig
       resolve(error === null && isRight),
     );
   });
+}
+
+/** Weak signature algorithms that `isSignedBy` does not verify: RSA with MD5, and DSA with SHA-1. */
+const otherWeakAlgorithms = ["1.2.840.113549.1.1.4", "1.2.840.10040.4.3"];
+
+/** Whether a signature algorithm (the content of an AlgorithmIdentifier) uses SHA-1 or MD5. */
+export function hasWeakHash(algorithm: Uint8Array): boolean {
+  const reader = new DerReader(algorithm);
+  const oid = reader.readOid();
+  return (
+    (oid === pssOid ? readPss(reader).hash : hashes[oid]) === "sha1" || otherWeakAlgorithms.includes(oid)
+  );
 }
 
 /** Reads RSASSA-PSS-params (RFC 4055, 3.1): SHA-1 and 20 bytes of salt unless they say something else. */

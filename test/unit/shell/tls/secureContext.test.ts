@@ -11,7 +11,7 @@ import { buildSecureContextOptions } from "../../../../src/shell/tls/secureConte
 import { protocolOptions } from "../../../../src/shell/tls/tlsProtocols.ts";
 import { defaultTlsSettings } from "../../../../src/shell/tls/tlsDefaults.ts";
 import type { TlsPrefix, TlsSettings } from "../../../../src/shell/tls/tlsDefaults.ts";
-import { makeCertificate } from "../../../support/certificates.ts";
+import { makeCertificate, type TestCertificate } from "../../../support/certificates.ts";
 
 const folder = fileURLToPath(new URL("../../../fixtures/tls/", import.meta.url));
 
@@ -59,6 +59,16 @@ describe("buildSecureContextOptions", () => {
     const only13 = buildWeak("TLS_AES_256_GCM_SHA384");
     expect(only13).to.include({ minVersion: "TLSv1.3", maxVersion: "TLSv1.3" });
     for (const context of [only12, only13]) createSecureContext(context);
+  });
+
+  it("detects SHA-1 in the certificate of an intermediate CA, and ignores it in a root", () => {
+    const isWeak = (issuer: TestCertificate): boolean | undefined =>
+      buildSecureContextOptions({ ...defaultTlsSettings("ssl."), keyStore: { location: "own.pem" } }, () =>
+        Buffer.from(makeCertificate({ issuer }).pem + root.certPem),
+      ).keys[0].isWeak;
+    const root = makeCertificate({ name: "root", isCa: true, kind: "rsa", hash: "sha1" });
+    expect(isWeak(root)).to.equal(undefined);
+    expect(isWeak(makeCertificate({ name: "inter", isCa: true, issuer: root, hash: "sha1" }))).to.equal(true);
   });
 
   it("presents a key of each kind", () => {
