@@ -1,4 +1,3 @@
-import { setFlagsFromString } from "node:v8";
 import { errorText } from "../../core/thrown.ts";
 import { ZabraError } from "../../core/zabraError.ts";
 import type { LoadedConfig } from "../config/loadConfig.ts";
@@ -19,6 +18,7 @@ import { logProcessErrors } from "./uncaughtErrors.ts";
 import type { RunHooks } from "../server/server.ts";
 import { tellServiceManager } from "./systemdNotify.ts";
 import { keepYoungGenerationSmall } from "./youngGeneration.ts";
+import { setGcFlag } from "../../node/nodeInternals.ts";
 
 type ServeCommand = Extract<Command, { kind: "serve" }>;
 
@@ -190,6 +190,6 @@ async function runUntilClosed(
  * only fits the initial flags.
  */
 function collectLater(): void {
-  setFlagsFromString("--incremental-marking-soft-trigger=90");
-  setFlagsFromString("--incremental-marking-hard-trigger=99");
+  setGcFlag("incremental-marking-soft-trigger", 90);
+  setGcFlag("incremental-marking-hard-trigger", 99);
 }

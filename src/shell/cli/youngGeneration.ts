@@ -1,12 +1,10 @@
-import { setFlagsFromString } from "node:v8";
 import { counterOf } from "../../../protocol/longs.ts";
 import type { ZooKeeperServer } from "../../core/server/zooKeeperServer.ts";
 import { steadyMs } from "../../node/realTime.ts";
+import { setGcFlag } from "../../node/nodeInternals.ts";
 
 /** Requests and transactions in a second from which a server is under load. */
 const loadPerSecond = 3000;
-/** The newest Node that is known to have the flag. V8 complains of one that it does not know. */
-const nodeMajorMax = 24;
 
 /**
  * Keeps V8's young generation at 2 MB until there is load. V8 takes the objects of new connections, which all
@@ -16,9 +14,9 @@ const nodeMajorMax = 24;
  * because the compiled code of the program only fits the initial flags.
  */
 export function keepYoungGenerationSmall(): (core: ZooKeeperServer) => void {
-  let isSmall = Number.parseInt(process.versions.node) <= nodeMajorMax;
+  let isSmall = true;
   let before = { atMs: -Infinity, work: 0, clients: 0 };
-  if (isSmall) setFlagsFromString("--semi-space-growth-factor=1");
+  setGcFlag("semi-space-growth-factor", 1);
   return ({ metrics, lastProcessedZxid, timeouts, connections }) => {
     if (!isSmall) return;
     const atMs = steadyMs();
@@ -29,6 +27,6 @@ export function keepYoungGenerationSmall(): (core: ZooKeeperServer) => void {
     const done = work - before.work - 2 * Math.abs(clients - before.clients);
     isSmall = (done * 1000) / (atMs - before.atMs) < loadPerSecond;
     before = { atMs, work, clients };
-    if (!isSmall) setFlagsFromString("--semi-space-growth-factor=2");
+    if (!isSmall) setGcFlag("semi-space-growth-factor", 2);
   };
 }

@@ -3,6 +3,7 @@ import { LineLimit } from "../../core/logLineLimit.ts";
 import { openFilesLimit } from "./fileDescriptors.ts";
 import type { Log } from "../log/log.ts";
 import { steadyMs } from "../../node/realTime.ts";
+import { getFileDescriptor } from "../../node/nodeInternals.ts";
 
 /** Number of open files reserved for the log, snapshots and epochs, and for connections to other servers. */
 const ownFilesMax = 32;
@@ -37,7 +38,7 @@ export class FileReserve {
   /** Whether a client that was just accepted may stay. Logs a warning if not. */
   admitsClient(socket: Socket): boolean {
     const limit = this.#limitNow();
-    const number = numberOf(socket);
+    const number = getFileDescriptor(socket);
     if (limit === null || number === null) return true;
     const kept = reserved(limit, ownFilesMax) + (this.#isMember ? reserved(limit, peerFilesMax) : 0);
     if (number < limit - kept) return true;
@@ -55,7 +56,7 @@ export class FileReserve {
    */
   admitsPeer(socket: Socket): boolean {
     const limit = this.#limitNow();
-    const number = numberOf(socket);
+    const number = getFileDescriptor(socket);
     if (limit === null || number === null || number < limit - reserved(limit, ownFilesMax)) return true;
     this.#warn(
       "peers",
@@ -71,7 +72,7 @@ export class FileReserve {
    */
   isScarce(socket: Socket): boolean {
     const limit = this.#limitNow();
-    const number = numberOf(socket);
+    const number = getFileDescriptor(socket);
     return limit !== null && number !== null && number >= limit - reserved(limit, ownFilesMax);
   }
 
@@ -100,12 +101,4 @@ export class FileReserve {
 
 function reserved(limit: number, max: number): number {
   return Math.min(max, Math.ceil(limit * shareMax));
-}
-
-/** Returns the file descriptor, a private field of Node. Null on Windows and for a closed socket. */
-function numberOf(socket: Socket): number | null {
-  const handle: unknown = Reflect.get(socket, "_handle");
-  if (typeof handle !== "object" || handle === null) return null;
-  const number: unknown = Reflect.get(handle, "fd");
-  return typeof number === "number" && number >= 0 ? number : null;
 }

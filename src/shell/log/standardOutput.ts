@@ -1,5 +1,6 @@
 import { constants, fstatSync, openSync, writeSync } from "node:fs";
 import { LogPipe, type WriteNow } from "./logPipe.ts";
+import { getBlockingSetter } from "../../node/nodeInternals.ts";
 
 let output: LogPipe | null = null;
 
@@ -26,7 +27,7 @@ function unwaitingWrite(ownsProcess: boolean): WriteNow {
   const plainWrite: WriteNow = (bytes) => writeSync(1, bytes);
   // Files have no reader. Windows has no such flag.
   if (process.platform === "win32" || fstatSync(1).isFile()) return plainWrite;
-  const setBlocking = blockingSwitch(process.stdout);
+  const setBlocking = getBlockingSetter(process.stdout);
   const own = openAgain();
   if (own !== null) return (bytes) => writeSync(own, bytes);
   if (setBlocking === null || !ownsProcess) return plainWrite;
@@ -45,7 +46,7 @@ function unwaitingWrite(ownsProcess: boolean): WriteNow {
  * makes its objects for these streams, which its own modules use.
  */
 export function shareStreams(): void {
-  for (const stream of [process.stdout, process.stderr]) blockingSwitch(stream)?.(true);
+  for (const stream of [process.stdout, process.stderr]) getBlockingSetter(stream)?.(true);
 }
 
 /** Returns a descriptor whose writes do not wait, or null if there is none. */
@@ -56,13 +57,4 @@ function openAgain(): number | null {
   } catch {
     return null;
   }
-}
-
-/** Returns the function of Node's stream that sets the flag. Null for a stream without one. */
-function blockingSwitch(stream: object): ((isBlocking: boolean) => void) | null {
-  const handle: unknown = Reflect.get(stream, "_handle");
-  if (typeof handle !== "object" || handle === null) return null;
-  const method: unknown = Reflect.get(handle, "setBlocking");
-  if (typeof method !== "function") return null;
-  return (isBlocking) => void Reflect.apply(method, handle, [isBlocking]);
 }

@@ -3,11 +3,12 @@ import type { ClientConnection } from "../../core/server/clients/clientConnectio
 import type { ZooKeeperServer } from "../../core/server/zooKeeperServer.ts";
 import { wordOf, type ClientWord } from "../fourLetter/wordNames.ts";
 import type { ClientStream } from "./acceptedClient.ts";
-import { writeLastFrameApart, writesStayApart } from "./tlsRecords.ts";
+import { writeLastFrameApart } from "./tlsRecords.ts";
 import type { ClientTurns } from "./clientTurns.ts";
 import { steadyMs } from "../../node/realTime.ts";
 import { sendPieces } from "./sendPieces.ts";
 import type { TurnEnd } from "../running/turnEnd.ts";
+import { disableWritev } from "../../node/nodeInternals.ts";
 
 /** The server, as one client's socket sees it. */
 export interface SocketHost {
@@ -83,7 +84,7 @@ export class ClientSocket implements FrameSink {
     this.connection = connection;
     this.#host = host;
     this.#secure = secure;
-    if (secure) writesStayApart(socket);
+    if (secure) disableWritev(socket);
     this.#splitter = new FrameSplitter(host.frameBytesMax, this);
     connection.transport = this;
     // Keeps Node from closing the socket as soon as the client disconnects. If many clients disconnect at

@@ -8,7 +8,8 @@ import type { Writable } from "node:stream";
  * select() does not know of frames that OpenSSL has already decrypted. Here the last record is still unread
  * while such a frame waits. So select() reports the socket until every frame has been read.
  *
- * The stream must not join writes: see {@link writesStayApart}.
+ * Call `disableWritev` on the stream first. Otherwise Node combines buffered writes, which would put a last
+ * frame and its successors into one record.
  *
  * @param bytes Whole frames, each preceded by its length.
  */
@@ -18,9 +19,4 @@ export function writeLastFrameApart(socket: Writable, bytes: Uint8Array): void {
   for (let next = 0; next < bytes.length; next += 4 + lengths.getInt32(next)) last = next;
   if (last > 0) socket.write(bytes.subarray(0, last));
   socket.write(bytes.subarray(last));
-}
-
-/** Keeps Node from joining delayed writes. They would put a last frame and its successors into one record. */
-export function writesStayApart(socket: Writable): void {
-  Object.defineProperty(socket, "_writev", { value: null });
 }

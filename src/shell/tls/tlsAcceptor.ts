@@ -20,6 +20,7 @@ import { closedWords, type Sides } from "./handshakeAdvice.ts";
 import { x509Identities } from "./x509Identity.ts";
 import type { TlsIdentity } from "./x509Identity.ts";
 import { clearTimeout, setImmediate, setTimeout, wallMs } from "../../node/realTime.ts";
+import { getWrappedSocket, replaceSecureContext } from "../../node/nodeInternals.ts";
 
 /** A connection that is ready for use. Its owner must listen to `error` before the callback returns. */
 export interface AcceptedSocket {
@@ -68,6 +69,7 @@ interface Pending {
 
 const HANDSHAKE_TIMEOUT_MS = 10_000;
 const DETECTION_TIMEOUT_MS = 5_000;
+const ENDPOINTS = ["remotePort", "remoteAddress", "localPort", "localAddress"] as const;
 
 /**
  * Prepares accepted TCP connections. On secureClientPort, TLS starts at once. With port unification, the
@@ -127,10 +129,12 @@ export class TlsAcceptor {
       handshakeTimeout: this.#handshakeTimeoutMs,
     });
     server.setSecureContext(context);
-    // Node 20 loses this option in setSecureContext. If the private field disappears, fewer certificates are
-    // trusted, never more.
-    if (context.allowPartialTrustChain === true)
-      Reflect.set(server, "_sharedCreds", createSecureContext(context));
+    // setSecureContext drops this option.
+    if (
+      context.allowPartialTrustChain === true &&
+      !replaceSecureContext(server, createSecureContext(context))
+    )
+      server.setSecureContext({ ...context, ca: this.#trusted.map(formatTrustAnchor) });
     server.on("secureConnection", (socket) => void this.#onSecure(socket));
     server.on("tlsClientError", (error, socket) => {
       const pending = this.#pendingOf(socket);
@@ -265,11 +269,16 @@ export class TlsAcceptor {
   }
 
   /**
-   * Finds the record of a TLSSocket by `_parent`, a private field of Node. Without it, nobody is admitted.
+   * Finds the pending connection of a TLSSocket. If Node does not expose the wrapped socket, compares both
+   * endpoints. A socket that is already closed has none, so the log then lacks the reason for its failure.
    */
   #pendingOf(socket: TLSSocket): Pending | undefined {
-    const raw: unknown = Reflect.get(socket, "_parent");
-    return raw instanceof Socket ? this.#pendingByRaw.get(raw) : undefined;
+    const wrapped = getWrappedSocket(socket);
+    if (wrapped instanceof Socket) return this.#pendingByRaw.get(wrapped);
+    if (socket.remotePort === undefined) return undefined;
+    return [...this.#pendingByRaw.values()].find(({ raw }) =>
+      ENDPOINTS.every((key) => raw[key] === socket[key]),
+    );
   }
 
   async #onSecure(socket: TLSSocket): Promise<void> {
@@ -335,6 +344,20 @@ export class TlsAcceptor {
     const isOff = fipsMode && prefix === "ssl.";
     return allowReverseDnsLookup && !isOff ? this.#reverseLookup : undefined;
   }
+}
+
+/** OpenSSL's trust settings that follow a certificate, in DER: trusted for clientAuth. */
+const TRUSTED_FOR_CLIENTS = Buffer.from("300c300a06082b06010505070302", "hex");
+
+/**
+ * Formats a certificate so that a chain may end at it, even if it is an intermediate CA. Unlike
+ * `allowPartialTrustChain`, this does not work for a client's own certificate.
+ */
+function formatTrustAnchor({ raw }: X509Certificate): string {
+  const lines = Buffer.concat([raw, TRUSTED_FOR_CLIENTS])
+    .toString("base64")
+    .replace(/.{1,64}/g, "$&\n");
+  return `-----BEGIN TRUSTED CERTIFICATE-----\n${lines}-----END TRUSTED CERTIFICATE-----\n`;
 }
 
 function ignore(): void {

@@ -1,5 +1,5 @@
 import type { AcceptedClient, ClientStream } from "../../shell/net/acceptedClient.ts";
-import { writesStayApart } from "../../shell/net/tlsRecords.ts";
+import { disableWritev } from "../../node/nodeInternals.ts";
 import { wordOf } from "../../shell/fourLetter/wordNames.ts";
 import { clearTimeout, setTimeout } from "../../node/realTime.ts";
 import { Socket } from "node:net";
@@ -109,7 +109,7 @@ export class FaultyWire extends Duplex implements ClientStream {
       frame: (frame) => this.#answer(frame),
       rest: (bytes) => this.#toClient.add(() => this.#send(bytes), bytes.length),
     });
-    if (secure) writesStayApart(socket);
+    if (secure) disableWritev(socket);
     // After a four-letter word, a client may end its side and still wait for the answer.
     socket.allowHalfOpen = true;
     socket.on("data", (chunk: Buffer) => this.#arrived(chunk));

@@ -1,5 +1,5 @@
 import { Socket } from "node:net";
-import { writesStayApart } from "../../shell/net/tlsRecords.ts";
+import { disableWritev } from "../../node/nodeInternals.ts";
 import { setImmediate } from "../../node/realTime.ts";
 import { HeldLine } from "./heldLine.ts";
 
@@ -18,7 +18,7 @@ export class MemberSocket extends Socket {
     super();
     this.member = member;
     // Otherwise Node writes what has waited to the network.
-    writesStayApart(this);
+    disableWritev(this);
   }
 
   join(other: MemberSocket): void {

@@ -315,6 +315,43 @@ describe("TlsAcceptor", () => {
     });
   }
 
+  describe("without Node's private fields", () => {
+    const { get } = Reflect;
+    beforeEach(() => {
+      const getPublic = (owner: object, name: PropertyKey): unknown =>
+        name === "_parent" || name === "_sharedCreds" ? undefined : get(owner, name);
+      Object.assign(Reflect, { get: getPublic });
+    });
+    afterEach(() => Object.assign(Reflect, { get }));
+
+    it("matches each handshake with its own connection", async () => {
+      await start({});
+      const silent = fixture.plain();
+      await once(silent, "connect");
+      const client = fixture.tls(clientOptions("client.pem"));
+      expect((await fixture.accepted()).identities).to.have.length(1);
+      expect(await echo(client, "x")).to.equal("x");
+      expect(fixture.acceptor.outstandingHandshakes).to.equal(1);
+      silent.destroy();
+      await fixture.refused();
+      expect(await echo(client, "y")).to.equal("y");
+    });
+
+    it("rejects a client without a certificate", async () => {
+      await start({});
+      fixture.tls(clientOptions());
+      expect((await fixture.refused()).code).to.equal("ERR_TLS_HANDSHAKE");
+    });
+
+    it("trusts an intermediate CA, but not its root", async () => {
+      await start({ trustStore: { location: `${folder}inter.pem` } });
+      fixture.tls(clientOptions("renewed.pem"));
+      expect((await fixture.accepted()).identities).to.have.length(1);
+      fixture.tls(clientOptions("client.pem"));
+      await fixture.refused();
+    });
+  });
+
   it("asks the DNS for the name of an address only if it is configured to", async () => {
     const asked: string[] = [];
     const reverseLookup = (address: string): Promise<string> => {

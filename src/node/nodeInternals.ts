@@ -1,0 +1,82 @@
+// Every use of an undocumented interface of Node or V8, except for the Buffer methods in
+// protocol/jute/strings.ts. No function here throws if its interface disappears.
+// test/unit/node/nodeInternals.test.ts checks each interface against the running Node.
+import { setFlagsFromString } from "node:v8";
+import { runInNewContext } from "node:vm";
+
+function readField(owner: unknown, name: string): unknown {
+  return Reflect.get(Object(owner), name);
+}
+
+/** Returns the socket that a TLSSocket wraps, or undefined if Node does not expose it. */
+export function getWrappedSocket(tlsSocket: object): unknown {
+  return readField(tlsSocket, "_parent");
+}
+
+/** Replaces the SecureContext of a tls.Server. Returns false if Node does not allow that. */
+export function replaceSecureContext(tlsServer: object, context: object): boolean {
+  return (
+    readField(tlsServer, "_sharedCreds") !== undefined && Reflect.set(tlsServer, "_sharedCreds", context)
+  );
+}
+
+/** Keeps a stream from combining buffered writes into one. */
+export function disableWritev(stream: object): void {
+  Reflect.defineProperty(stream, "_writev", { value: null });
+}
+
+/** Returns the file descriptor of a socket. Null on Windows and for a closed socket. */
+export function getFileDescriptor(socket: object): number | null {
+  const fd = readField(readField(socket, "_handle"), "fd");
+  return typeof fd === "number" && fd >= 0 ? fd : null;
+}
+
+/** Returns a function that switches a stream's descriptor to blocking mode or back. Null if it has none. */
+export function getBlockingSetter(stream: object): ((isBlocking: boolean) => void) | null {
+  const handle = readField(stream, "_handle");
+  const method = readField(handle, "setBlocking");
+  return typeof method === "function" ? (isBlocking) => void method.call(handle, isBlocking) : null;
+}
+
+/** Whether this process has loaded the test runner of node:test. */
+export function isNodeTestLoaded(): boolean {
+  const loaded = readField(process, "moduleLoadList");
+  return Array.isArray(loaded) && loaded.includes("NativeModule internal/test_runner/harness");
+}
+
+/** Unrefs a resource that the `init` hook of async_hooks reports, if it is the handle of a TCP server. */
+export function unrefServerHandle(type: string, resource: { unref?(): void }): void {
+  // Node has not finished the handle yet.
+  if (type === "TCPSERVERWRAP") void Promise.resolve().then(() => resource.unref?.());
+}
+
+/** V8 flags that only tune the garbage collector. */
+export const gcFlags = [
+  "semi-space-growth-factor",
+  "incremental-marking-soft-trigger",
+  "incremental-marking-hard-trigger",
+] as const;
+
+/** The newest Node that is known to have these flags. V8 prints an error for an unknown flag. */
+const nodeMajorMax = 26;
+
+/** Sets a flag in the running V8. Does nothing on a newer Node, which then keeps its defaults. */
+export function setGcFlag(name: (typeof gcFlags)[number], value: number): void {
+  if (Number.parseInt(process.versions.node) <= nodeMajorMax) setFlagsFromString(`--${name}=${value}`);
+}
+
+let gc: unknown;
+
+/** Runs a garbage collection of the young generation (minor) or the whole heap (major), if V8 allows it. */
+export function runGc(type: "minor" | "major"): void {
+  if (gc === undefined) {
+    setFlagsFromString("--expose-gc");
+    gc = runInNewContext("globalThis.gc") ?? null;
+  }
+  if (typeof gc !== "function") return;
+  // Node 20 runs a minor collection for any argument.
+  if (type === "major") gc();
+  else gc({ type });
+  // V8 frees buffers in the background, and counts them as external memory until the next collection.
+  gc({ type: "minor" });
+}

@@ -1,0 +1,164 @@
+import { createHook } from "node:async_hooks";
+import { execFileSync, spawnSync } from "node:child_process";
+import { once } from "node:events";
+import { fstatSync, readFileSync, readdirSync } from "node:fs";
+import { connect, createServer, Socket, type AddressInfo } from "node:net";
+import { join } from "node:path";
+import { Writable } from "node:stream";
+import { createSecureContext, Server as TlsServer, TLSSocket } from "node:tls";
+import { fileURLToPath } from "node:url";
+import { getHeapStatistics } from "node:v8";
+import { setImmediate } from "node:timers/promises";
+import { expect } from "chai";
+import {
+  disableWritev,
+  gcFlags,
+  getBlockingSetter,
+  getFileDescriptor,
+  getWrappedSocket,
+  replaceSecureContext,
+  runGc,
+  unrefServerHandle,
+} from "../../../src/node/nodeInternals.ts";
+
+const root = fileURLToPath(new URL("../../..", import.meta.url));
+
+// If one of these fails, Node has changed the interface in its title. Adapt src/node/nodeInternals.ts.
+describe(`undocumented interfaces of Node ${process.version}`, () => {
+  it("TLSSocket._parent is the wrapped socket", () => {
+    const raw = new Socket();
+    const socket = new TLSSocket(raw);
+    expect(getWrappedSocket(socket)).to.equal(raw);
+    socket.destroy();
+  });
+
+  it("tls.Server._sharedCreds holds the server's SecureContext", () => {
+    const [server, donor] = [new TlsServer(), new TlsServer()];
+    const context = createSecureContext();
+    expect(replaceSecureContext(server, context)).to.equal(true);
+    server.setTicketKeys(donor.getTicketKeys());
+    replaceSecureContext(server, createSecureContext());
+    expect(server.getTicketKeys()).to.not.deep.equal(donor.getTicketKeys());
+  });
+
+  it("a stream whose _writev is null writes buffered chunks separately", () => {
+    const calls: string[] = [];
+    const stream = new Writable({
+      write: (_chunk, _encoding, done) => done(void calls.push("write")),
+      writev: (_chunks, done) => done(void calls.push("writev")),
+    });
+    disableWritev(stream);
+    stream.cork();
+    stream.write("a");
+    stream.end("b");
+    expect(calls).to.deep.equal(["write", "write"]);
+  });
+
+  it("a socket has _handle.fd and _handle.setBlocking", async function () {
+    if (process.platform === "win32") this.skip();
+    const server = createServer((accepted) => accepted.resume()).listen(0, "127.0.0.1");
+    await once(server, "listening");
+    const socket = connect((server.address() as AddressInfo).port, "127.0.0.1");
+    try {
+      await once(socket, "connect");
+      expect(fstatSync(getFileDescriptor(socket) ?? -1).isSocket()).to.equal(true);
+      expect(getBlockingSetter(socket)).to.be.a("function");
+    } finally {
+      socket.end();
+      await once(server.close(), "close");
+    }
+  });
+
+  it("process.moduleLoadList names the runner of node:test once it is loaded", () => {
+    const code = `import { isNodeTestLoaded } from "./src/node/nodeInternals.ts";
+      const before = isNodeTestLoaded();
+      await import("node:test");
+      console.log(JSON.stringify([before, isNodeTestLoaded()]));`;
+    const args = ["--import", "tsx", "--input-type=module", "-e", code];
+    expect(execFileSync(process.execPath, args, { cwd: root, encoding: "utf8" })).to.include("[false,true]");
+  });
+
+  it("async_hooks reports a TCP server's handle as TCPSERVERWRAP, which has unref", async () => {
+    const countServers = (): number =>
+      process.getActiveResourcesInfo().filter((name) => name === "TCPServerWrap").length;
+    const before = countServers();
+    const hook = createHook({ init: (_id, type, _trigger, handle) => unrefServerHandle(type, handle) });
+    hook.enable();
+    const loose = createServer().listen(0, "127.0.0.1");
+    await once(loose, "listening");
+    hook.disable();
+    const held = createServer().listen(0, "127.0.0.1");
+    await once(held, "listening");
+    const added = countServers() - before;
+    await Promise.all([loose, held].map((server) => once(server.close(), "close")));
+    expect(added).to.equal(1);
+  });
+
+  it("V8 has the flags that tune the garbage collector", () => {
+    const { stdout } = spawnSync(process.execPath, ["--v8-options"], { encoding: "utf8" });
+    expect(gcFlags.filter((name) => !stdout.includes(`--${name} `))).to.deep.equal([]);
+  });
+
+  it("--expose-gc provides a major collection at run time", async () => {
+    const garbage = new WeakRef({});
+    await setImmediate();
+    runGc("major");
+    expect(garbage.deref()).to.equal(undefined);
+  });
+
+  it("external memory does not include collected buffers after a second collection", () => {
+    runGc("major");
+    const before = getHeapStatistics().external_memory;
+    const buffers = Array.from({ length: 20 }, () => Buffer.allocUnsafeSlow(1_000_000));
+    runGc("major");
+    buffers.length = 0;
+    runGc("major");
+    expect(getHeapStatistics().external_memory - before).to.be.below(5_000_000);
+  });
+
+  it("--expose-gc provides a minor collection, which frees young buffers", () => {
+    runGc("major");
+    const before = getHeapStatistics().external_memory;
+    for (let i = 0; i < 4; i++) Buffer.allocUnsafeSlow(1_000_000);
+    runGc("minor");
+    expect(getHeapStatistics().external_memory - before).to.be.below(1_000_000);
+  });
+
+  it("Buffer has utf8Slice, latin1Slice and utf8Write (protocol/jute/strings.ts)", () => {
+    const bytes = Buffer.alloc(4);
+    const call = (name: string, ...args: unknown[]): unknown =>
+      Reflect.apply(Reflect.get(bytes, name), bytes, args);
+    expect(call("utf8Write", "é", 1, 3)).to.equal(2);
+    expect([call("utf8Slice", 1, 3), call("latin1Slice", 1, 3)]).to.deep.equal(["é", "Ã©"]);
+  });
+});
+
+describe("nodeInternals", () => {
+  it("reports a missing interface instead of throwing", () => {
+    expect(getWrappedSocket({})).to.equal(undefined);
+    expect(replaceSecureContext({}, {})).to.equal(false);
+    expect(getFileDescriptor({})).to.equal(null);
+    expect(getBlockingSetter({ _handle: {} })).to.equal(null);
+    disableWritev(Object.freeze({}));
+  });
+
+  it("is the only module that uses undocumented interfaces", () => {
+    const undocumented =
+      /(?:\w[.?!]*\.|["'`])_[a-z]\w*|moduleLoadList|setFlagsFromString|process\.binding|internalBinding|getOwnPropertySymbols|[A-Z]{3}WRAP\b|["']node:_|["']internal\//g;
+    // A DNS SRV name and a prefix of znode names.
+    const unrelated = /\._tcp\.|_c_/g;
+    const exempt = ["src/node/nodeInternals.ts"];
+    const uses = ["src", "protocol"]
+      .flatMap((top) =>
+        readdirSync(join(root, top), { recursive: true, encoding: "utf8" }).map((name) =>
+          join(top, name).replaceAll("\\", "/"),
+        ),
+      )
+      .filter((file) => /\.tsx?$/.test(file) && !exempt.includes(file))
+      .flatMap((file) => {
+        const code = readFileSync(join(root, file), "utf8").replace(/^\s*(?:\/\/|\/?\*).*/gm, "");
+        return Array.from(code.replace(unrelated, "").matchAll(undocumented), ([use]) => `${file}: ${use}`);
+      });
+    expect(uses).to.deep.equal([]);
+  });
+});
