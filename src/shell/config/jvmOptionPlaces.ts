@@ -91,7 +91,7 @@ function isOfKafka(file: string | undefined): boolean {
 
 /** Whether Node's heap size is set. Options for Java's heap then have no effect. */
 function isHeapSet(env: Environment): boolean {
-  return env["NODE_OPTIONS"]?.includes("max-old-space-size") === true;
+  return /max[-_](old[-_]space|heap)[-_]size/.test(env["NODE_OPTIONS"] ?? "");
 }
 
 function placeOf(origin: string, text: string | undefined): FlagWords {

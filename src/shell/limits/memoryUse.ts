@@ -1,8 +1,9 @@
 import { readFileSync } from "node:fs";
 import { totalmem } from "node:os";
-import { getHeapStatistics, setFlagsFromString } from "node:v8";
-import { runInNewContext } from "node:vm";
+import { getHeapStatistics, type HeapInfo } from "node:v8";
+import { runGc } from "../../node/nodeInternals.ts";
 import { steadyMs } from "../../node/realTime.ts";
+import { readOldGenerationBytes } from "./heapLimit.ts";
 
 /** Bytes that stop counting as free for each byte by which the process grows in spite of them. */
 const doubtFactor = 8;
@@ -74,24 +75,35 @@ const heapSpareBytes = 40 * megabyte;
 const heapSpareShare = 0.25;
 
 /**
- * Returns the use of the heap, compared with the limit for long-lived objects, because young objects may move
- * there at any moment. Node's heap limit also includes room for young objects, a sixth of a small heap.
- * Compared with that limit, the process would run out of memory before it seems full.
+ * Returns a function that measures memory without much young garbage, which can exceed a small limit. It
+ * collects the young generation after growth by a fifth of the remaining headroom. That costs little, because
+ * the time depends only on the surviving objects.
  */
-export function heapUse(): MemoryUse {
-  const { used_heap_size: used, heap_size_limit: wholeLimit } = getHeapStatistics();
-  const limit = Math.max(wholeLimit - youngBytesMax, megabyte);
-  const name = "the heap (raise it by NODE_OPTIONS=--max-old-space-size=<MB>)";
-  return { name, used, limit, shortBelow: Math.min(heapSpareBytes, limit * heapSpareShare) };
+function createMeter(measure: (statistics: HeapInfo) => number): (limit: number) => number {
+  let baseline = 0;
+  return (limit) => {
+    const used = measure(getHeapStatistics());
+    baseline = Math.min(baseline, used);
+    if (used < limit / 2 || used - baseline < Math.max((limit - used) / 5, limit / 50)) return used;
+    runGc("minor");
+    return (baseline = measure(getHeapStatistics()));
+  };
 }
 
-/** Space for young objects: three half spaces of 16 MB each, unless an option says otherwise. */
-const youngBytesMax = 3 * semiSpaceMegabytes() * megabyte;
+const measureHeap = createMeter((heap) => heap.used_heap_size);
+const measureHeapAndBuffers = createMeter((heap) => heap.used_heap_size + heap.external_memory);
+let oldGenerationBytes: number | undefined;
 
-function semiSpaceMegabytes(): number {
-  const options = [process.env["NODE_OPTIONS"] ?? "", ...process.execArgv].join(" ");
-  const found = /--max[-_]semi[-_]space[-_]size[= ](\d+)/.exec(options);
-  return found === null ? 16 : Number(found[1]);
+/**
+ * Returns the use of the heap, compared with the limit of the old generation, because young objects may move
+ * there at any moment.
+ */
+export function heapUse(): MemoryUse {
+  oldGenerationBytes ??= readOldGenerationBytes(getHeapStatistics().heap_size_limit, machineMemoryBytes());
+  const limit = oldGenerationBytes;
+  const used = measureHeap(limit);
+  const name = "the heap (raise it by NODE_OPTIONS=--max-old-space-size=<MB>)";
+  return { name, used, limit, shortBelow: Math.min(heapSpareBytes, limit * heapSpareShare) };
 }
 
 /** The limit comes from system files and hardly ever changes. It is read again after this time. */
@@ -110,8 +122,8 @@ export function machineMemoryBytes(): number {
  * Returns the memory of the heap and of all data outside it, compared with the limit that Java's options set.
  */
 export function allowedUse({ bytes, origin }: MemoryLimit): MemoryUse {
-  const { used_heap_size: heap, external_memory: outside } = getHeapStatistics();
-  return { name: `the limit ${origin}`, used: heap + outside, limit: bytes, isSoft: true };
+  const used = measureHeapAndBuffers(bytes);
+  return { name: `the limit ${origin}`, used, limit: bytes, isSoft: true };
 }
 
 /**
@@ -147,14 +159,7 @@ export function processUse(): MemoryUse | null {
   }
 }
 
-let collect: (() => void) | null = null;
-
 /** Collects all garbage. The process stands still for about a second for each gigabyte in the heap. */
 export function collectGarbage(): void {
-  if (collect === null) {
-    setFlagsFromString("--expose-gc");
-    const found: unknown = runInNewContext("gc");
-    collect = typeof found === "function" ? () => void Reflect.apply(found, undefined, []) : () => undefined;
-  }
-  collect();
+  runGc("major");
 }

@@ -1,0 +1,67 @@
+import { createRequire } from "node:module";
+
+const megabyte = 1024 * 1024;
+
+/** What determines the size of V8's old generation. Sizes are in MB. */
+export interface HeapSettings {
+  /** V8's limit for both generations together. */
+  readonly heapMb: number;
+  /** Memory of the machine or container. */
+  readonly memoryMb: number;
+  /** NODE_OPTIONS, followed by Node's command-line options. */
+  readonly options: string;
+  /** `maxYoungGenerationSizeMb` of a worker thread. Undefined in the main thread. */
+  readonly workerYoungMb?: number | undefined;
+}
+
+/** The young generation is three semi-spaces, and V8 rounds their size up to a power of two. */
+function youngMbFor(semiSpaceMb: number): number {
+  return 3 * 2 ** Math.ceil(Math.log2(semiSpaceMb));
+}
+
+/** Share of the heap that counts if nothing explains its size. V8 gives the young generation up to 19 %. */
+const oldShareMin = 0.8;
+
+/**
+ * Returns the limit of the old generation in MB. The process aborts at this limit, but V8 only reports its
+ * sum with the young generation, which has 3 to 192 MB depending on the version and the machine.
+ *
+ * An option only counts at first if it leaves a valid young generation, because a program can change
+ * NODE_OPTIONS after V8 has read it.
+ */
+export function deriveOldGenerationMb({ heapMb, memoryMb, options, workerYoungMb }: HeapSettings): number {
+  const readOption = (name: string): number => {
+    const matches = options.replace(/_/g, "-").matchAll(new RegExp(`-max-${name}[= ]"?([\\d.]+)`, "g"));
+    return Number([...matches].at(-1)?.[1] ?? 0);
+  };
+  const candidates: number[] = [];
+  for (let youngMb = 3; youngMb < heapMb; youngMb *= 2) candidates.unshift(heapMb - youngMb);
+  const isNear = (one: number, other: number): boolean => Math.abs(one - other) < 1.5;
+
+  const requestedMb =
+    (readOption("old-space-size-percentage") * memoryMb) / 100 || readOption("old-space-size");
+  const requested = candidates.findLast((mb) => requestedMb > 0 && isNear(mb, requestedMb));
+  if (requested !== undefined) return requested;
+
+  const isHeapSizeSet = readOption("heap-size") === heapMb;
+  const semiSpaceMb = readOption("semi-space-size") || (isHeapSizeSet ? 0 : (workerYoungMb ?? 0) / 3);
+  if (semiSpaceMb > 0 && youngMbFor(semiSpaceMb) < heapMb) return heapMb - youngMbFor(semiSpaceMb);
+
+  // V8's default is half of the memory, between bounds that are powers of two.
+  const byDefault = candidates.find((mb) => isNear(mb, memoryMb / 2) || Number.isInteger(Math.log2(mb)));
+  if (byDefault !== undefined && !isHeapSizeSet) return byDefault;
+  return requestedMb > 0 && requestedMb < heapMb ? requestedMb : heapMb * oldShareMin;
+}
+
+const options = [process.env["NODE_OPTIONS"], ...process.execArgv].join(" ");
+
+/** Returns the limit of this thread's old generation in bytes. */
+export function readOldGenerationBytes(heapBytes: number, memoryBytes: number): number {
+  // An import would add this module's load time to every start.
+  const threads: typeof import("node:worker_threads") = createRequire(process.execPath)(
+    "node:worker_threads",
+  );
+  const workerYoungMb = threads.resourceLimits.maxYoungGenerationSizeMb;
+  const [heapMb, memoryMb] = [heapBytes / megabyte, memoryBytes / megabyte];
+  return deriveOldGenerationMb({ heapMb, memoryMb, options, workerYoungMb }) * megabyte;
+}

@@ -1,0 +1,41 @@
+import { once } from "node:events";
+import { fileURLToPath } from "node:url";
+import { Worker } from "node:worker_threads";
+import { expect } from "chai";
+import { RawClient, text } from "../support/rawClient.ts";
+
+const builtPackage = fileURLToPath(new URL("../../dist/package/index.js", import.meta.url));
+const longName = "x".repeat(100_000);
+const existsType = 3;
+const noNode = -101;
+const quotaExceeded = -125;
+
+describe("a server in a worker thread with an old generation of 48 MB", function () {
+  this.timeout(60_000);
+
+  for (const youngMb of [3, 192])
+    it(`accepts watches until the heap is nearly full, with a young generation of ${youngMb} MB`, async () => {
+      const code = `const { parentPort, workerData } = require("node:worker_threads");
+        require(workerData).startServer().then(({ port }) => parentPort.postMessage(port));`;
+      const worker = new Worker(code, {
+        eval: true,
+        execArgv: [],
+        workerData: builtPackage,
+        resourceLimits: { maxOldGenerationSizeMb: 48, maxYoungGenerationSizeMb: youngMb },
+      });
+      try {
+        const [port] = await once(worker, "message");
+        const client = await RawClient.open(port);
+        await client.connect();
+        const watch = async (index: number): Promise<number> =>
+          (await client.ask(1, existsType, text(`/${index}${longName}`), Buffer.of(1))).err;
+        let count = 0;
+        while ((await watch(count)) === noNode) count++;
+        expect(await watch(count)).to.equal(quotaExceeded);
+        expect(count).to.be.within(200, 480);
+        client.close();
+      } finally {
+        await worker.terminate();
+      }
+    });
+});
