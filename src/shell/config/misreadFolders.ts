@@ -135,7 +135,7 @@ function misreadFolder(settings: Settings, { key, misread, right }: Misreading):
   settings.notices.warn(
     `${settings.find(key)?.origin ?? key}: ${key}= is empty, and the logs that an earlier release ` +
       `put into ${place} are used`,
-    `write ${key}=${misread}, or the server is refused from another working directory`,
+    `write ${key}=${escapedPath(misread)}, or the server is refused from another working directory`,
   );
   settings.note(key, misread);
   settings.rewritten.set(key, escapedPath(misread));
