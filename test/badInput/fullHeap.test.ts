@@ -1,6 +1,7 @@
 import { expect } from "chai";
 import { LimitedProgram } from "../support/program.ts";
 import { createBody, frame, int, RawClient, text } from "../support/rawClient.ts";
+import { hasFeature } from "../support/platform.ts";
 
 const heapMegabytes = 192;
 /** A long path takes as much of the heap as a hundred short ones. */
@@ -76,6 +77,7 @@ describe("watches that fill the heap", function () {
     let err = quotaExceeded;
     for (let xid = 7; err === quotaExceeded; xid++) ({ err } = await other.ask(xid, ...exists("/new", true)));
     expect(err).to.equal(noNode);
-    expect(await program.stop()).to.equal(0);
+    if (hasFeature("signals")) expect(await program.stop()).to.equal(0);
+    else expect(program.isRunning).to.equal(true);
   });
 });

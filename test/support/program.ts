@@ -28,10 +28,11 @@ export class LimitedProgram {
   constructor(words: readonly string[], { files, heap, java = "", group }: ProgramLimits) {
     const node = heap === undefined ? [] : [`--max-old-space-size=${heap}`];
     const command = [process.execPath, ...node, ...programWords, ...words];
-    const quoted = command.map((word) => `'${word}'`).join(" ");
     const enter = group === undefined ? "" : `echo $$ > '${group.processesFile}' && `;
     const limit = files === undefined ? enter : `${enter}ulimit -n ${files} && `;
-    this.#child = spawn("/bin/sh", ["-c", `${limit}exec ${quoted}`], {
+    // Only a POSIX shell can apply these two limits.
+    if (limit !== "") command.unshift("/bin/sh", "-c", `${limit}exec "$@"`, "sh");
+    this.#child = spawn(command[0], command.slice(1), {
       stdio: ["ignore", "pipe", "pipe"],
       env: { ...process.env, SERVER_JVMFLAGS: java },
     });

@@ -19,7 +19,8 @@ import { goldenDiskPath, withCopy } from "../../support/goldenDisk.ts";
 import { runTool } from "../toolProgram.ts";
 import { only } from "./examine.ts";
 import { skipUnless } from "../../support/platform.ts";
-import { join } from "../../support/portablePaths.ts";
+import { join, toForwardSlashes } from "../../support/portablePaths.ts";
+import { shellWord } from "../../../src/shell/shellWord.ts";
 
 describe("zabra doctor", function () {
   this.timeout(60_000);
@@ -33,7 +34,10 @@ describe("zabra doctor", function () {
   afterEach(() => rmSync(folder, { recursive: true, force: true }));
 
   const write = (dataDir: string, ...lines: string[]): void =>
-    writeFileSync(file, [`dataDir=${dataDir}`, "admin.enableServer=false", ...lines, ""].join("\n"));
+    writeFileSync(
+      file,
+      [`dataDir=${toForwardSlashes(dataDir)}`, "admin.enableServer=false", ...lines, ""].join("\n"),
+    );
   const findings = async () => (await withProgress("", () => examineConfig(file, []))).findings;
 
   it("finds a new server healthy before its first start", async () => {
@@ -226,7 +230,7 @@ describe("zabra doctor", function () {
     await withCopy("damaged_bad_crc_mid/data", async (data) => {
       const { code, stdout } = await runTool("0", data);
       expect(code).to.equal(21);
-      expect(stdout).to.contain(`; for more: zabra doctor ${data}"`);
+      expect(stdout).to.contain(JSON.stringify(`; for more: zabra doctor ${shellWord(data)}`).slice(1));
     });
   });
 
@@ -234,6 +238,8 @@ describe("zabra doctor", function () {
     const data = join(folder, "my data");
     mkdirSync(data);
     writeFileSync(join(data, "log.1"), "");
-    expect((await runTool("doctor", data)).stdout).to.contain(`cd '${data}' && mkdir -p version-2`);
+    expect(toForwardSlashes((await runTool("doctor", data)).stdout)).to.contain(
+      `cd '${data}' && mkdir -p version-2`,
+    );
   });
 });

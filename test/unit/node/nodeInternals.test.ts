@@ -20,6 +20,7 @@ import {
   runGc,
   unrefServerHandle,
 } from "../../../src/node/nodeInternals.ts";
+import { skipUnless } from "../../support/platform.ts";
 
 const root = fileURLToPath(new URL("../../..", import.meta.url));
 
@@ -55,7 +56,7 @@ describe(`undocumented interfaces of Node ${process.version}`, () => {
   });
 
   it("a socket has _handle.fd and _handle.setBlocking", async function () {
-    if (process.platform === "win32") this.skip();
+    skipUnless(this, "posix");
     const server = createServer((accepted) => accepted.resume()).listen(0, "127.0.0.1");
     await once(server, "listening");
     const socket = connect((server.address() as AddressInfo).port, "127.0.0.1");
