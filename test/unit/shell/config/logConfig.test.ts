@@ -66,7 +66,7 @@ describe("a logback.xml beside zoo.cfg", () => {
       return load(logback, [], env).warnings.join();
     };
     expect(named("/nowhere/other.xml")).to.match(
-      /other\.xml: there is no such file; .*logback\.xml is used$/,
+      /other\.xml: there is no such file(; |\. [A-Z]:).*logback\.xml is used$/,
     );
     expect(named("logback.xml")).to.equal("");
   });
