@@ -79,6 +79,12 @@ for conditions in "--node 20" "--node 22" "--node 26" --crlf --loopback; do
   read -ra options <<<"$conditions"
   wanted platforms && part scripts/testOn.sh "${options[@]}" -- test
 done
+wanted platforms && .ci/tools wine=wine wineserver=wine64 qemu-aarch64=qemu-user \
+  /usr/aarch64-linux-gnu/lib/libstdc++.so.6=libstdc++6-arm64-cross \
+  /usr/aarch64-linux-gnu/lib/libatomic.so.1=libatomic1-arm64-cross
+for target in wine arm64; do
+  wanted platforms && part npx tsx compat/platforms/smoke.ts "$target"
+done
 wanted packages && part npm run --silent compat:managers
 wanted kill && part npm run --silent loop:kill -- --seconds "$(share 600)"
 wanted folders && part npm run --silent loop:folders -- --seconds "$(share 600)"

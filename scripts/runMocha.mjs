@@ -33,8 +33,8 @@ const {
 const omitted = hasFiles || grep !== undefined || fgrep !== undefined ? [] : slowFiles;
 const files = collectFiles({ spec, ignore: [...ignore, ...omitted], extension, file: [] }).files.sort();
 
-/** Warnings that point to a fault, even if the test passes. */
-const faultWarning = /\b(?:Deprecation|MaxListenersExceeded|Timeout\w+)Warning\b/;
+/** Output that is printed even if the test passes: why a test was skipped, and warnings that point to a fault. */
+const importantLine = /^skipped: |\b(?:Deprecation|MaxListenersExceeded|Timeout\w+)Warning\b/;
 const DOTS_PER_LINE = 80;
 const OUTPUT_LINES_MAX = 50;
 const startedAt = Date.now();
@@ -71,7 +71,7 @@ function captureOutput({ stdout, stderr }) {
   const lines = [];
   for (const stream of [stdout, stderr])
     createInterface(stream).on("line", (line) => {
-      if (files.length === 1 || faultWarning.test(line)) print(line);
+      if (files.length === 1 || importantLine.test(line)) print(line);
       else lines.push(line);
     });
   return lines;

@@ -39,7 +39,7 @@ trap 'rm -rf "$copy"' EXIT
 if $is_crlf; then
   git clone --quiet --config core.autocrlf=true . "$copy"
 else
-  tar -c --anchored --exclude ./node_modules --exclude ./dist --exclude ./zabra-data --exclude ./.git . | tar -x -C "$copy"
+  tar -c --anchored --exclude ./node_modules --exclude ./dist --exclude ./zabra-data . | tar -x -C "$copy"
 fi
 cd "$copy"
 npm ci

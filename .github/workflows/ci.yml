@@ -7,7 +7,7 @@ on:
   workflow_dispatch:
     inputs:
       checks:
-        description: Tiers (1 to 4) for .ci/run, separated by spaces
+        description: Tiers (1 to 5) or check names for .ci/run, separated by spaces
         default: 1 2
 
 permissions:
@@ -37,6 +37,7 @@ jobs:
           cache: npm
       - run: npm ci
       - run: npm test
+      - run: npm test -- --only-slow
 
   checks:
     name: .ci/run ${{ inputs.checks || '1 2' }}
@@ -52,8 +53,6 @@ jobs:
         with:
           node-version: 24
           cache: npm
-      # Only tier 1 installs the dependencies itself.
-      - run: npm ci
       - name: Run the checks
         env:
           CHECKS: ${{ inputs.checks || '1 2' }}

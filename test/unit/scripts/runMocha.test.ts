@@ -7,7 +7,7 @@ import { expect } from "chai";
 
 const runMocha = fileURLToPath(new URL("../../../scripts/runMocha.mjs", import.meta.url));
 const files = {
-  "a.test.ts": 'it("passes", () => console.log("expected output")); it("is to come");',
+  "a.test.ts": 'it("passes", () => console.log("expected output\\nskipped: a reason")); it("is to come");',
   "b.test.ts": 'it("fails", () => { throw new Error("by intent"); });',
   "c.test.ts": 'import { createServer } from "node:net"; it("listens", () => void createServer().listen(0));',
   "d.test.ts": 'it("leaves", () => process.exit(3));',
@@ -40,6 +40,7 @@ describe("npm test", () => {
       'f.test.ts\n     does not come back from "never returns"\n',
       "b.test.ts: fails\n      Error: by intent\n",
       "DeprecationWarning: an old call",
+      "skipped: a reason\n",
     ])
       expect(stdout).to.include(part);
     expect(stdout).to.not.include("expected output");
