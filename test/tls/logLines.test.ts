@@ -185,6 +185,15 @@ describe("log lines about TLS", () => {
     socket.destroy();
   });
 
+  it("explain the rejection of a 512-bit key by a server that accepts SHA-1", async () => {
+    await start(makeCertificate({ issuer: ca, hash: "sha1" }));
+    const { privateKey: key } = generateKeyPairSync("rsa", { modulusLength: 512 });
+    const weak = makeCertificate({ issuer: ca, key });
+    const options = { key: weak.keyPem, cert: weak.certPem, ciphers: "DEFAULT:@SECLEVEL=0" };
+    await dial(server.securePort, { ...options, maxVersion: "TLSv1.2" });
+    await line(/has a key of fewer than 1024 bits/);
+  });
+
   it("do not appear for RSA keys of 1024 bits, which server and client accept on every Node", async () => {
     const { privateKey: key } = generateKeyPairSync("rsa", { modulusLength: 1024 });
     const own = makeCertificate({ issuer: ca, key, hosts: ["127.0.0.1"] });

@@ -7,7 +7,8 @@ import { readStoreFile } from "../net/clientTls.ts";
 import type { QuorumTlsConfig } from "../config/serverConfig.ts";
 import { HandshakeContexts } from "../tls/handshakeContexts.ts";
 import { certificateIsFor, checkPeerName, reverseDnsLookup } from "../tls/peerName.ts";
-import { handshakeError } from "../tls/peerCertificate.ts";
+import { checkKeyLengths } from "../tls/certificateUse.ts";
+import { chainOf, handshakeError } from "../tls/peerCertificate.ts";
 import { closedWords, refusalWords, type Sides } from "../tls/handshakeAdvice.ts";
 import { buildSecureContextOptions } from "../tls/secureContext.ts";
 import { RevocationCheck } from "../tls/revocation/revocationCheck.ts";
@@ -142,6 +143,7 @@ export class PeerTls {
     host: string,
     address: string,
   ): Promise<void> {
+    checkKeyLengths(chainOf(certificate));
     await this.#checkName(certificate, host, address);
     if (certificate !== undefined) await this.#revocation.check(certificate, this.#trusted);
   }

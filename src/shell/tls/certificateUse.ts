@@ -109,7 +109,7 @@ export function usableKeys(entries: readonly KeyStoreEntry[]): { keys: KeyStoreE
       continue;
     }
     const { where } = entry;
-    const isWeak = isLongEnough(entry) && findRejection(entry, 0) === null;
+    const isWeak = hasLongEnoughKey(entry.chain[0]) && findRejection(entry, 0) === null;
     if (isWeak) keys.push({ ...entry, isWeak });
     const consequence = isWeak
       ? "it is served all the same, and clients with such certificates are let in"
@@ -146,9 +146,19 @@ function findWeakSignature({ chain }: KeyStoreEntry): string | null {
   return null;
 }
 
-function isLongEnough({ chain }: KeyStoreEntry): boolean {
-  const { modulusLength = RSA_BITS_MIN } = chain[0].publicKey.asymmetricKeyDetails ?? {};
+function hasLongEnoughKey({ publicKey }: X509Certificate): boolean {
+  const { modulusLength = RSA_BITS_MIN } = publicKey.asymmetricKeyDetails ?? {};
   return modulusLength >= RSA_BITS_MIN;
+}
+
+/** Throws if a peer's chain has a short key. OpenSSL does not check this at the level that allows SHA-1. */
+export function checkKeyLengths(chain: readonly X509Certificate[]): void {
+  if (chain.every(hasLongEnoughKey)) return;
+  throw new ZabraError(
+    `its certificate chain has a key of fewer than ${RSA_BITS_MIN} bits`,
+    "issue a certificate with a key of at least 2048 bits",
+    { code: "ERR_TLS_PEER" },
+  );
 }
 
 function reasonOf(error: unknown): string {

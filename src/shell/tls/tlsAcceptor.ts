@@ -15,6 +15,7 @@ import type { NamesLookup, ReverseLookup } from "./peerName.ts";
 import { RevocationCheck, type RevocationSeams } from "./revocation/revocationCheck.ts";
 import type { TlsLog } from "./tlsServerOptions.ts";
 import type { TlsSettings } from "./tlsDefaults.ts";
+import { checkKeyLengths } from "./certificateUse.ts";
 import { ResumedSessions, certificateError, chainOf, handshakeError } from "./peerCertificate.ts";
 import { closedWords, type Sides } from "./handshakeAdvice.ts";
 import { x509Identities } from "./x509Identity.ts";
@@ -291,13 +292,14 @@ export class TlsAcceptor {
     let accepted: AcceptedSocket;
     try {
       const certificate = this.#trustedCertificate(socket);
+      const links = chainOf(certificate);
+      checkKeyLengths(links);
       if (certificate !== undefined && this.#checksNames()) {
         const expected = this.#expectedHosts?.();
         await checkPeerName(certificate, pending.address, this.#dnsLookup(), this.#namesOf, expected);
       }
       if (certificate !== undefined && this.#revocation.isOn)
         await this.#revocation.check(certificate, this.#trusted);
-      const links = chainOf(certificate);
       if (links.length > 0) this.#sessionEnds.check(links, this.#now());
       const chain = links.map(({ raw }) => raw);
       accepted = {
