@@ -10,9 +10,9 @@ import { visibleText } from "../../core/visibleText.ts";
 import { ZabraError } from "../../core/zabraError.ts";
 import { ExitCode } from "../../shell/exitCodes.ts";
 import { setImmediate } from "../../node/realTime.ts";
-import { AgreedChanges, ChangeTally } from "./changeTally.ts";
+import { AgreedChanges, ChangeTally, type AclChange } from "./changeTally.ts";
 import { explainRefusal } from "./explainRefusal.ts";
-import { planInterimAcls } from "./interimAcls.ts";
+import { describeRestricted, planInterimAcls } from "./interimAcls.ts";
 import { countText, withProgress } from "./progressLine.ts";
 import { writeChanges } from "./writeChanges.ts";
 
@@ -76,25 +76,32 @@ export async function askThenWrite(
   if (!yes && !(await ask("nothing has changed"))) return ExitCode.UNEXPECTED_ERROR;
   const agreed = new AgreedChanges();
   let room: "enough" | "needed" | "made" = "enough";
-  for (let plan = 1; !tally.isEmpty; plan++) {
-    const steps = room === "needed" ? roomFor(wanted, present) : (tally.kept ?? changes());
-    try {
-      const interim = await planInterimAcls(zk, tally.aclsToRestrict, present);
-      await withProgress("writing", () => writeChanges(zk, steps, signal, interim));
-      if (room !== "needed") break;
-      room = "made";
-    } catch (error) {
-      if (signal.aborted) throw new ZabraError(stoppedInside, "", { code: "FAILED" });
-      const isFull = error instanceof ZooKeeperError && error.code === ErrorCode.QUOTAEXCEEDED;
-      say(whyAgain(error, plan === plansMax || (isFull && room !== "enough")));
-      if (isFull) room = "needed";
+  let restricted: readonly AclChange[] = [];
+  try {
+    for (let plan = 1; !tally.isEmpty; plan++) {
+      const steps = room === "needed" ? roomFor(wanted, present) : (tally.kept ?? changes());
+      try {
+        const interim = await planInterimAcls(zk, tally.aclsToRestrict, present);
+        if (interim.length > 0) restricted = interim;
+        await withProgress("writing", () => writeChanges(zk, steps, signal, interim));
+        if (room !== "needed") break;
+        room = "made";
+      } catch (error) {
+        if (signal.aborted) throw new ZabraError(stoppedInside, "", { code: "FAILED" });
+        const isFull = error instanceof ZooKeeperError && error.code === ErrorCode.QUOTAEXCEEDED;
+        say(whyAgain(error, plan === plansMax || (isFull && room !== "enough")));
+        if (isFull) room = "needed";
+      }
+      agreed.add(tally);
+      present = await read(stoppedInside);
+      tally = await ChangeTally.of(changes());
+      const more = await ChangeTally.of(agreed.beyond(tally.kept ?? changes()));
+      for (const line of more.lines()) say(`not shown before: ${line}`);
+      if (!yes && !more.isEmpty && !(await ask(stoppedInside))) return ExitCode.UNEXPECTED_ERROR;
     }
-    agreed.add(tally);
-    present = await read(stoppedInside);
-    tally = await ChangeTally.of(changes());
-    const more = await ChangeTally.of(agreed.beyond(tally.kept ?? changes()));
-    for (const line of more.lines()) say(`not shown before: ${line}`);
-    if (!yes && !more.isEmpty && !(await ask(stoppedInside))) return ExitCode.UNEXPECTED_ERROR;
+    restricted = [];
+  } finally {
+    if (restricted.length > 0) say(describeRestricted(restricted));
   }
   say("done");
   return ExitCode.EXECUTION_FINISHED;

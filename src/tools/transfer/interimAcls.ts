@@ -3,7 +3,9 @@ import type { ACL } from "../../../protocol/records/client.ts";
 import type { ZooKeeper } from "../../client/zooKeeper.ts";
 import { openAcl } from "../../core/changes/changeOps.ts";
 import type { Znodes } from "../../core/changes/znodeWalk.ts";
+import { visibleText } from "../../core/visibleText.ts";
 import type { AclChange } from "./changeTally.ts";
+import { countText } from "./progressLine.ts";
 import { readSchemes } from "./readServer.ts";
 
 const ownEntry: ACL = { perms: Perms.ALL, id: { scheme: "auth", id: "" } };
@@ -29,6 +31,15 @@ export async function planInterimAcls(
     if (!schemes.includes("super")) acl.push(ownEntry);
     return { ...change, acl: acl.length === 0 ? [noAccess] : acl };
   });
+}
+
+/** Returns the warning for a command that ends before it has replaced these interim ACLs. */
+export function describeRestricted(interim: readonly AclChange[]): string {
+  const others = interim.length === 1 ? "" : ` and ${countText(interim.length - 1)} more`;
+  return (
+    `warning: ${visibleText(interim[0].path)}${others} may have a restricted ACL until this command ` +
+    "completes, so clients may get NoAuth"
+  );
 }
 
 /** Different IDs are assumed not to overlap, which can only make the result stricter. */

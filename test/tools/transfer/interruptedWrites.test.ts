@@ -45,7 +45,7 @@ describe("an interrupted restore", () => {
     const invalidAcl = [{ perms: 1, id: { scheme: "unknown", id: "" } }];
     invalid.create("/vault/item/invalid", new Uint8Array(600_000), invalidAcl, 0n, 1, 10n, 1n);
     const { signal } = new AbortController();
-    return async (zk: ZooKeeper, { isInterrupted }: { isInterrupted: boolean }): Promise<void> => {
+    return async (zk: ZooKeeper, { isInterrupted }: { isInterrupted: boolean }): Promise<string> => {
       const tree = isInterrupted ? invalid : valid;
       const lines: string[] = [];
       const done = askThenWrite(
@@ -62,6 +62,7 @@ describe("an interrupted restore", () => {
       if (isInterrupted) expect(await done.catch(String)).to.include("/vault/item/invalid");
       else expect(await done).to.equal(0);
       expect(lines.join("\n")).not.to.include("has changed meanwhile");
+      return lines.join("\n");
     };
   }
 
@@ -100,9 +101,9 @@ describe("an interrupted restore", () => {
       const restore = await backUp(acl);
       await admin.create("/vault", "live", { acl: onlyFor("other") });
       const app = await connectAs("app");
-      await restore(admin, { isInterrupted: true });
+      expect(await restore(admin, { isInterrupted: true })).to.include("/vault may have a restricted ACL");
       expect(await read(app)).to.equal("NoAuthError");
-      await restore(admin, { isInterrupted: false });
+      expect(await restore(admin, { isInterrupted: false })).to.not.include("restricted");
       expect(await read(app)).to.equal("backed up");
     });
 });
