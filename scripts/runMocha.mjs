@@ -5,32 +5,39 @@ import { fork } from "node:child_process";
 import { once } from "node:events";
 import { readFileSync, statSync } from "node:fs";
 import { availableParallelism } from "node:os";
-import { dirname, join, relative, resolve } from "node:path";
+import { dirname, join, relative } from "node:path";
 import { createInterface } from "node:readline";
 import { fileURLToPath } from "node:url";
 import collectFiles from "mocha/lib/cli/collect-files.cjs";
 import { loadOptions } from "mocha/lib/cli/options.cjs";
+import { isMochaFlag } from "mocha/lib/cli/run-option-metadata.cjs";
 
 const root = join(dirname(fileURLToPath(import.meta.url)), "..");
 process.chdir(root);
 const slowFiles = readFileSync("test/slow.txt", "utf8").match(/^test\/\S+/gm);
-const isDirectory = (path) => statSync(resolve(path), { throwIfNoEntry: false })?.isDirectory() === true;
-const given = process.argv.slice(2).flatMap((argument) => {
-  if (argument === "--only-slow") return slowFiles;
-  return isDirectory(argument) ? join(argument, "**", "*.test.ts") : argument;
-});
-const hasFiles = given.some((argument) => argument.endsWith(".ts"));
-if (!hasFiles) given.push("test/**/*.test.ts");
-const {
-  _: spec,
-  ignore = [],
-  extension,
-  grep,
-  fgrep,
-  jobs = availableParallelism() + 1,
-} = loadOptions(given);
+const given = process.argv
+  .slice(2)
+  .flatMap((argument) => (argument === "--only-slow" ? slowFiles : argument));
+const options = loadOptions(given);
+const { _: paths, ignore = [], extension, grep, fgrep, jobs = availableParallelism() + 1 } = options;
+
+function exitWithUsage(problem) {
+  const usage = "npm test -- [--only-slow] [file or directory]... [mocha option, such as --grep TITLE]...";
+  process.stderr.write(`${problem}\nUsage: ${usage}\n`);
+  process.exit(2);
+}
+
+function toPattern(path) {
+  const stats = statSync(path, { throwIfNoEntry: false });
+  if (stats === undefined && !path.includes("*")) exitWithUsage(`${path} does not exist`);
+  return stats?.isDirectory() === true ? join(path, "**", "*.test.ts") : path;
+}
+
+for (const flag of given.filter((argument) => argument.startsWith("--")))
+  if (!isMochaFlag(flag.replace(/^--no-|=.*/g, ""))) exitWithUsage(`unknown option ${flag}`);
+const spec = (paths.length > 0 ? paths : ["test"]).map(toPattern);
 // A search by title includes the slow tests.
-const omitted = hasFiles || grep !== undefined || fgrep !== undefined ? [] : slowFiles;
+const omitted = paths.length > 0 || grep !== undefined || fgrep !== undefined ? [] : slowFiles;
 const files = collectFiles({ spec, ignore: [...ignore, ...omitted], extension, file: [] }).files.sort();
 
 /** Output that is printed even if the test passes: why a test was skipped, and warnings that point to a fault. */

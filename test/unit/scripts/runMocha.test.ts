@@ -51,6 +51,15 @@ describe("npm test", () => {
     expect(run(join(folder, "a.test.ts")).stdout).to.include("expected output");
   });
 
+  it("rejects a missing path and an unknown option", () => {
+    expect([run("test/typo").status, run("--only-slwo").status]).to.deep.equal([2, 2]);
+  });
+
+  it("does not mistake an option's value for a directory", () => {
+    writeFileSync(join(folder, "h.spec.ts"), 'it("reads the docs", () => undefined);');
+    expect(run(join(folder, "h.spec.ts"), "--grep", "docs").stdout).to.include("1 passing");
+  });
+
   it("has only existing files in its list of slow tests", () => {
     const root = new URL("../../../", import.meta.url);
     const lines = readFileSync(new URL("test/slow.txt", root), "utf8").match(/^[^#\s].*/gm) ?? [];
