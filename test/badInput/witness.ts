@@ -7,6 +7,8 @@ const existsType = 3;
 const getDataType = 4;
 const setDataType = 5;
 const pingType = 11;
+/** The witness sends no heartbeats, so its session must outlast any test on a busy machine. */
+const witnessTimeoutMs = 600_000;
 
 /** The body of a setData request for any version. */
 export function setDataBody(path: string, data: Buffer): Buffer {
@@ -32,9 +34,14 @@ export class Witnessed {
 
   /** A server in memory without a limit of connections, unless `options` say otherwise. */
   static async start(options: StartOptions = {}): Promise<Witnessed> {
-    const config = { maxClientCnxns: 0, "4lw.commands.whitelist": "*", ...options.config };
+    const config = {
+      maxClientCnxns: 0,
+      maxSessionTimeout: witnessTimeoutMs,
+      "4lw.commands.whitelist": "*",
+      ...options.config,
+    };
     const server = await startServer({ ...options, config });
-    const witness = await session(server);
+    const witness = await session(server, witnessTimeoutMs);
     const one = new Witnessed(server, witness);
     await one.#ok(createType, createBody("/witness", Buffer.of(0)));
     return one;

@@ -29,10 +29,14 @@ describe("a client that uses an xid again after a reconnect", function () {
       const followers = three.servers.filter(({ isLeader }) => !isLeader);
       const ports = followers.map(({ connectString }) => Number(connectString.split(":").at(-1)));
       const slow = async () => void (await three.fault({ do: "slow-disk", ms: 300, times: 0 }));
-      const client = await afterLostAnswer([ports[0], ports[next]], slow);
-      const { err } = await client.ask(1, OpCode.create, createBody("/missing/new"));
-      client.close();
-      expect([err, Object.keys(await three.tree())]).to.deep.equal([ErrorCode.NONODE, ["/old"]]);
+      // The old write is dropped if the session moves before it reaches the leader, and then proves nothing.
+      while (Object.keys(await three.tree()).length === 0) {
+        const client = await afterLostAnswer([ports[0], ports[next]], slow);
+        const { err } = await client.ask(1, OpCode.create, createBody("/missing/new"));
+        client.close();
+        expect(err).to.equal(ErrorCode.NONODE);
+      }
+      expect(Object.keys(await three.tree())).to.deep.equal(["/old"]);
     });
 
   it("gets the outcome of each new write from an observer", async () => {
