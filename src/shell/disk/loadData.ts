@@ -30,6 +30,10 @@ export interface LoadedData {
   readonly damage: ZabraError | null;
 }
 
+export function createTree(rules: ServerConfig["tree"]): DataTree {
+  return new DataTree({ ...rules, legacyCharsets }, randomInt(2 ** 32));
+}
+
 /**
  * Reads the snapshot and the logs into a new tree, and repairs what a killed server left incomplete. Rejects
  * with ZabraError if that would lose data, except for the `damage` of a member. In memory, the tree starts
@@ -43,7 +47,7 @@ export async function loadData(
   report: (entry: Report) => void,
   begun: (loader: TreeLoader) => void = () => undefined,
 ): Promise<LoadedData> {
-  const tree = new DataTree({ ...rules, legacyCharsets }, randomInt(2 ** 32));
+  const tree = createTree(rules);
   const timeouts: SessionTimeouts = new Map();
   const length = readableBytesMax(limits.juteMaxBufferBytes + limits.juteMaxBufferExtraBytes);
   const loader = new TreeLoader(tree, timeouts, rules.digestEnabled, length, report);

@@ -47,7 +47,8 @@ export function deriveOldGenerationMb({ heapMb, memoryMb, options, workerYoungMb
   const semiSpaceMb = readOption("semi-space-size") || (isHeapSizeSet ? 0 : (workerYoungMb ?? 0) / 3);
   if (semiSpaceMb > 0 && youngMbFor(semiSpaceMb) < heapMb) return heapMb - youngMbFor(semiSpaceMb);
 
-  // V8's default is half of the memory, at least 256 MB and at most 2 or 4 GB. The smallest fit is the safest.
+  // V8's default is half of the memory, at least 256 MB and at most 2 or 4 GB.
+  // If several candidates match, the smallest is the safest.
   const halfMb = Math.max(memoryMb / 2, 256);
   const byDefault = candidates.find((mb) =>
     [2048, 4096, Infinity].some((max) => isNear(mb, Math.min(halfMb, max))),

@@ -1,4 +1,3 @@
-import { randomInt } from "node:crypto";
 import type { Socket } from "node:net";
 import type { QuorumPeer } from "../../core/peer/quorumPeer.ts";
 import { hostsOf } from "../../core/quorum/quorumConfig.ts";
@@ -9,7 +8,7 @@ import { Taps } from "../../core/server/telemetry/taps.ts";
 import type { ServerMetrics } from "../../core/stats/serverMetrics.ts";
 import { authSetup, coreOptions } from "./coreOptions.ts";
 import type { EnsembleConfig, ServerConfig } from "../config/serverConfig.ts";
-import { loadData, type LoadedData } from "../disk/loadData.ts";
+import { createTree, loadData, type LoadedData } from "../disk/loadData.ts";
 import { clientKerberos } from "../config/jaasFile.ts";
 import type { KerberosLogins } from "../kerberos/kerberosLogins.ts";
 import type { LiveData } from "../disk/liveData.ts";
@@ -39,8 +38,6 @@ import { serverLog } from "../log/serverLog.ts";
 import { setImmediate } from "../../node/realTime.ts";
 import { ServingRole } from "./servingRole.ts";
 import { TreeCompaction } from "../running/treeCompaction.ts";
-import { DataTree } from "../../core/tree/dataTree.ts";
-import { legacyCharsets } from "../../node/jvmCharsets.ts";
 
 export interface RunHooks {
   readonly log: Log;
@@ -188,8 +185,7 @@ export class Server {
           context: this.#context,
           storage: this.#disk.storage,
           memory: this.#memory,
-          createTree: () =>
-            new DataTree({ ...this.#context.config.tree, legacyCharsets }, randomInt(2 ** 32)),
+          createTree: () => createTree(this.#context.config.tree),
           replaceAlone: async (state, prepared) => this.#roles?.replaceAlone(state, prepared),
           passRestore: async (pieces, bytes) =>
             this.#member?.passRestore(pieces, bytes) ?? "this server has no leader",
