@@ -26,7 +26,8 @@ import { eventually } from "./programs.ts";
 
 const node = "10.88.0.1";
 const services = "10.96.0.0/16";
-const volumeCount = 60;
+/** Volumes are not reused, so this must cover the claims of all parts together. */
+const volumeCount = 120;
 const inside = "ZABRA_IN_CLUSTER";
 const pauseImage = "localhost/pause:1";
 
