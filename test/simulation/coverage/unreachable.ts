@@ -58,6 +58,9 @@ export const unreachable: Readonly<Record<string, Readonly<Record<string, readon
     "server/pipeline/readOnlyWrites.ts": ["propose"],
     "sessions/learnerSessions.ts": ["extend", "checkOwner"],
   },
+  "It excuses a wrong digest that only Apache ZooKeeper's leader sends, after a change of the root znode": {
+    "zab/learner/digestDoubt.ts": ["isAtRoot"],
+  },
   "It can be reached, but no simulated fault leads to it yet": {
     // A new voter that has more than the leader, during a pending reconfiguration.
     "peer/masterFinder.ts": ["standsNow"],
