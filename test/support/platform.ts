@@ -1,5 +1,5 @@
 import { spawnSync } from "node:child_process";
-import { existsSync, mkdtempSync, rmSync, symlinkSync } from "node:fs";
+import { chownSync, existsSync, mkdtempSync, rmSync, symlinkSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 
@@ -11,7 +11,7 @@ const features = {
   posix: [() => isPosix, "a POSIX system: its shell, tools, file names or error codes"],
   signals: [() => isPosix, "POSIX signals"],
   fileModes: [() => isPosix, "POSIX file modes and owners"],
-  root: [() => process.getuid?.() === 0, "root privileges"],
+  chown: [() => isPosix && canChangeOwners(), "permission to change the owner of a file"],
   symlinks: [() => isPosix || canCreateSymlinks(), "permission to create symbolic links"],
   ipv6: [() => canListenOn("::1"), "IPv6 on the loopback interface"],
   loopbackRange: [() => canListenOn("127.0.0.2"), "loopback addresses other than 127.0.0.1"],
@@ -51,10 +51,25 @@ export async function withPlatform<T>(platform: NodeJS.Platform, action: () => P
 
 /** Windows allows them only to administrators and in Developer Mode. */
 function canCreateSymlinks(): boolean {
-  const directory = mkdtempSync(join(tmpdir(), "zabra-symlink-"));
-  try {
+  return probe((directory) => {
     symlinkSync(directory, join(directory, "link"));
     return existsSync(join(directory, "link"));
+  });
+}
+
+/** Being root is not enough: in a user namespace, other user IDs may not be mapped. */
+function canChangeOwners(): boolean {
+  return probe((directory) => {
+    chownSync(directory, 12345, 12345);
+    return true;
+  });
+}
+
+/** Tries something in a temporary directory. Returns false if it throws. */
+function probe(attempt: (directory: string) => boolean): boolean {
+  const directory = mkdtempSync(join(tmpdir(), "zabra-probe-"));
+  try {
+    return attempt(directory);
   } catch {
     return false;
   } finally {

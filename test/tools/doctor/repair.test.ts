@@ -51,7 +51,7 @@ describe("zabra doctor --repair", function () {
   });
 
   it("leaves no file to root that belongs to the user of the server", async function () {
-    skipUnless(this, "root");
+    skipUnless(this, "chown");
     await withCopy("ensemble_reconfig/server1", async (folder) => {
       const data = join(folder, "version-2");
       writeFileSync(join(data, "acceptedEpoch"), "1");

@@ -63,7 +63,7 @@ describe("npm test", () => {
   it("has only existing files in its list of slow tests", () => {
     const root = new URL("../../../", import.meta.url);
     const lines = readFileSync(new URL("test/slow.txt", root), "utf8").match(/^[^#\s].*/gm) ?? [];
-    expect(lines).to.not.be.empty;
+    expect(lines.length).to.be.above(0);
     expect(lines.filter((line) => !existsSync(new URL(line, root)))).to.deep.equal([]);
   });
 
