@@ -37,8 +37,8 @@ export class ReadReplies {
   readonly #multiReadBytesMax: number;
   readonly #long: LongReads;
   readonly #readBytes: NamespaceCounter;
-  /** Size of the last list of children as ZooKeeper estimates it: 4 plus the characters of each name. */
-  #listSize = 0;
+  /** Total length of the names in the last list of children. */
+  #namesLength = 0;
 
   constructor(server: ServedClients, long: LongReads) {
     this.#server = server;
@@ -164,7 +164,7 @@ export class ReadReplies {
     if (watch && !this.#watches(this.#tables.child, path, connection)) return ErrorCode.QUOTAEXCEEDED;
     const start = out.length;
     const bytes = this.#tree.writeChildren(ref, out);
-    this.#listSize = bytes + 4 * this.#tree.childCount(ref);
+    this.#namesLength = bytes;
     this.#countList(out.length - start, connection, OpCode.getChildren, path);
     if (withStat) this.#tree.writeStat(ref, out);
     this.#countRead(path, bytes);
@@ -245,10 +245,12 @@ export class ReadReplies {
         writeMultiHeader(out, OpCode.error, false, err);
         out.writeInt(err);
       } else if (multiReadMaxResponseBytes > 0) {
+        const ref = this.#tree.find(op.record.path);
+        // ZooKeeper estimates a list of children as 4 bytes plus the characters of each name.
         responseBytes +=
           op.type === OpCode.getData
-            ? this.#tree.dataLength(this.#tree.find(op.record.path))
-            : this.#listSize;
+            ? this.#tree.dataLength(ref)
+            : this.#namesLength + 4 * this.#tree.childCount(ref);
         if (responseBytes > multiReadMaxResponseBytes) return ErrorCode.BADARGUMENTS;
       }
     }
