@@ -19,8 +19,12 @@ function youngMbFor(semiSpaceMb: number): number {
   return 3 * 2 ** Math.ceil(Math.log2(semiSpaceMb));
 }
 
-/** Share of the heap that counts if nothing explains its size. V8 gives the young generation up to 19 %. */
+/** When V8 divides a given heap size, the young generation gets up to 19 %. */
 const oldShareMin = 0.8;
+/** The largest default young generation of all supported Node versions. */
+const defaultYoungMbMax = 192;
+/** A smaller old generation is unlikely, because a server can hardly start in it. */
+const oldMbMin = 32;
 
 /**
  * Returns the limit of the old generation in MB. The process aborts at this limit, but V8 only reports its
@@ -54,7 +58,12 @@ export function deriveOldGenerationMb({ heapMb, memoryMb, options, workerYoungMb
     [2048, 4096, Infinity].some((max) => isNear(mb, Math.min(halfMb, max))),
   );
   if (byDefault !== undefined && !isHeapSizeSet) return byDefault;
-  return requestedMb > 0 && requestedMb < heapMb ? requestedMb : heapMb * oldShareMin;
+  if (requestedMb > 0 && requestedMb < heapMb) return requestedMb;
+  if (isHeapSizeSet) return heapMb * oldShareMin;
+
+  // The option is not visible, for example because the program has removed NODE_OPTIONS. Assume the worst.
+  const smallest = candidates.find((mb) => mb >= oldMbMin && heapMb - mb <= defaultYoungMbMax);
+  return Math.min(smallest ?? Infinity, heapMb * oldShareMin);
 }
 
 const options = [process.env["NODE_OPTIONS"], ...process.execArgv].join(" ");

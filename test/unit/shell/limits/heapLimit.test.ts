@@ -22,6 +22,8 @@ describe("deriveOldGenerationMb", () => {
     ["a heap size with an old generation", 484, 24_000, "--max-heap-size=300 --max-old-space-size=100", 100],
     ["a lower bound for a heap size alone", 640, 24_000, "--max-heap-size=640", 512],
     ["the default if NODE_OPTIONS was set after the start", 4288, 24_000, "--max-old-space-size=64", 4096],
+    ["a size that was removed from NODE_OPTIONS on Node 24", 320, 24_000, "", 128],
+    ["a lower bound for a size that was removed from NODE_OPTIONS on Node 20", 200, 24_000, "", 104],
     ["the requested size with an unknown young generation", 150, 24_000, "--max-old-space-size=100", 100],
   ];
   for (const [title, heapMb, memoryMb, options, oldMb] of cases)
