@@ -1,10 +1,11 @@
-import { generateKeyPairSync } from "node:crypto";
+import { generateKeyPairSync, type KeyObject } from "node:crypto";
 import { once } from "node:events";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { connect } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { Duplex } from "node:stream";
+import { text as readText } from "node:stream/consumers";
 import { connect as connectTls, type ConnectionOptions } from "node:tls";
 import { expect } from "chai";
 import { connect as connectClient } from "../../src/client/node/nodeClient.ts";
@@ -192,6 +193,43 @@ describe("log lines about TLS", () => {
     const options = { key: weak.keyPem, cert: weak.certPem, ciphers: "DEFAULT:@SECLEVEL=0" };
     await dial(server.securePort, { ...options, maxVersion: "TLSv1.2" });
     await line(/has a key of fewer than 1024 bits/);
+  });
+
+  describe("for a CA with a short key", () => {
+    const ciphers = "DEFAULT:@SECLEVEL=0";
+    const makeWeakCa = (key: KeyObject): TestCertificate =>
+      makeCertificate({ name: "weak CA", isCa: true, issuer: ca, key });
+    const rsa = makeWeakCa(generateKeyPairSync("rsa", { modulusLength: 512 }).privateKey);
+    const ec = makeWeakCa(generateKeyPairSync("ec", { namedCurve: "secp112r1" }).privateKey);
+    const padding = Array.from({ length: 10 }, () => makeCertificate().certPem).join("");
+    const cases = [
+      ["sent after ten unrelated certificates", rsa, padding + rsa.certPem, ca],
+      ["on a small curve", ec, ec.certPem, ca],
+      ["only in the trust store", rsa, "", rsa],
+    ] as const;
+
+    for (const [title, issuer, sent, trusted] of cases)
+      it(`explain the rejection by a server that accepts SHA-1 if the CA is ${title}`, async () => {
+        const trustStore = join(folder, "trusted.pem");
+        writeFileSync(trustStore, trusted.certPem);
+        await start(makeCertificate({ issuer: ca, hash: "sha1" }), { "ssl.trustStore.location": trustStore });
+        const { keyPem: key, certPem } = makeCertificate({ issuer });
+        await dial(server.securePort, { key, cert: certPem + sent, ciphers, maxVersion: "TLSv1.2" });
+        await line(/has a key of fewer than 1024 bits/);
+      });
+
+    it("do not appear if the client sends the CA but does not depend on it", async () => {
+      await start(makeCertificate({ issuer: ca }));
+      const own = { key: client.keyPem, cert: client.certPem + rsa.certPem, ciphers };
+      const socket = connectTls({
+        port: server.securePort,
+        host: "127.0.0.1",
+        rejectUnauthorized: false,
+        ...own,
+      });
+      socket.write("srvr");
+      expect(await readText(socket)).to.contain("Mode: standalone");
+    });
   });
 
   it("do not appear for RSA keys of 1024 bits, which server and client accept on every Node", async () => {

@@ -8,7 +8,7 @@ import type { QuorumTlsConfig } from "../config/serverConfig.ts";
 import { HandshakeContexts } from "../tls/handshakeContexts.ts";
 import { certificateIsFor, checkPeerName, reverseDnsLookup } from "../tls/peerName.ts";
 import { checkKeyLengths } from "../tls/certificateUse.ts";
-import { chainOf, handshakeError } from "../tls/peerCertificate.ts";
+import { handshakeError } from "../tls/peerCertificate.ts";
 import { closedWords, refusalWords, type Sides } from "../tls/handshakeAdvice.ts";
 import { buildSecureContextOptions } from "../tls/secureContext.ts";
 import { RevocationCheck } from "../tls/revocation/revocationCheck.ts";
@@ -143,7 +143,7 @@ export class PeerTls {
     host: string,
     address: string,
   ): Promise<void> {
-    checkKeyLengths(chainOf(certificate));
+    checkKeyLengths(certificate, this.#trusted);
     await this.#checkName(certificate, host, address);
     if (certificate !== undefined) await this.#revocation.check(certificate, this.#trusted);
   }

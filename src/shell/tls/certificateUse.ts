@@ -94,6 +94,8 @@ export function isWithin({ fromMs, untilMs }: Span, nowMs: number): boolean {
 
 /** Shorter RSA keys are refused by the JVM as well. */
 const RSA_BITS_MIN = 1024;
+/** The smallest curve that OpenSSL accepts at security level 1. */
+const EC_BITS_MIN = 160;
 
 /**
  * Tests each key with OpenSSL. A certificate that is only too weak for OpenSSL is used with a warning, as in
@@ -147,16 +149,40 @@ function findWeakSignature({ chain }: KeyStoreEntry): string | null {
 }
 
 function hasLongEnoughKey({ publicKey }: X509Certificate): boolean {
-  const { modulusLength = RSA_BITS_MIN } = publicKey.asymmetricKeyDetails ?? {};
-  return modulusLength >= RSA_BITS_MIN;
+  const { modulusLength = RSA_BITS_MIN, namedCurve = "" } = publicKey.asymmetricKeyDetails ?? {};
+  const curveBits = Number(/\d{3}/.exec(namedCurve)?.[0] ?? EC_BITS_MIN);
+  return modulusLength >= RSA_BITS_MIN && curveBits >= EC_BITS_MIN;
 }
 
-/** Throws if a peer's chain has a short key. OpenSSL does not check this at the level that allows SHA-1. */
-export function checkKeyLengths(chain: readonly X509Certificate[]): void {
-  if (chain.every(hasLongEnoughKey)) return;
+/** Whether a certificate, or one of its direct or indirect issuers among `candidates`, has a short key. */
+function dependsOnShortKey(certificate: X509Certificate, candidates: readonly X509Certificate[]): boolean {
+  if (!hasLongEnoughKey(certificate)) return true;
+  if (candidates.every(hasLongEnoughKey)) return false;
+  const path = new Set([certificate]);
+  for (const link of path)
+    for (const issuer of candidates) {
+      if (path.has(issuer) || !link.checkIssued(issuer)) continue;
+      if (hasLongEnoughKey(issuer)) path.add(issuer);
+      else if (link.verify(issuer.publicKey)) return true;
+    }
+  return false;
+}
+
+/**
+ * Throws if a peer's certificate or one of its issuers has a short key. OpenSSL does not check this at the
+ * level that allows SHA-1. Node only exposes the certificates that the peer sent, not the verified chain.
+ */
+export function checkKeyLengths(
+  certificate: X509Certificate | undefined,
+  trusted: readonly X509Certificate[],
+): void {
+  const candidates = [...trusted];
+  for (let sent = certificate?.issuerCertificate; sent !== undefined; sent = sent.issuerCertificate)
+    candidates.push(sent);
+  if (certificate === undefined || !dependsOnShortKey(certificate, candidates)) return;
   throw new ZabraError(
-    `its certificate chain has a key of fewer than ${RSA_BITS_MIN} bits`,
-    "issue a certificate with a key of at least 2048 bits",
+    `its certificate chain has a key of fewer than ${RSA_BITS_MIN} bits (RSA) or ${EC_BITS_MIN} bits (EC)`,
+    "use keys of at least 2048 bits (RSA) or 256 bits (EC) for the certificate and its CAs",
     { code: "ERR_TLS_PEER" },
   );
 }

@@ -11,7 +11,7 @@ import { protocolOptions } from "./tlsProtocols.ts";
 import { selectStores, type TlsRole, type TlsSettings } from "./tlsDefaults.ts";
 import { usableKeys } from "./certificateUse.ts";
 import { wallMs } from "../../node/realTime.ts";
-import { withSecurityLevel } from "../../node/securityLevel.ts";
+import { getServerSecurityLevel, withSecurityLevel } from "../../node/securityLevel.ts";
 
 /** Resumed sessions are bound to this value, so a ticket from another port of this process is invalid. */
 const SESSION_CONTEXT = {
@@ -98,7 +98,10 @@ export function contextWith(
   keys: readonly KeyStoreEntry[],
 ): SecureContextOptions {
   const chosen = { ...context, key: keys.map(({ key }) => key), cert: keys.map(({ cert }) => cert) };
-  return withSecurityLevel(chosen, keys.some(({ isWeak }) => isWeak === true) ? 0 : 1);
+  if (!keys.some(({ isWeak }) => isWeak === true)) return withSecurityLevel(chosen, getServerSecurityLevel());
+  // A resumed session lacks the peer's issuers, which `checkKeyLengths` needs at this level.
+  const secureOptions = (context.secureOptions ?? 0) | constants.SSL_OP_NO_TICKET;
+  return withSecurityLevel({ ...chosen, secureOptions }, 0);
 }
 
 /** Refuses security options that do not exist here. If they were ignored, an operator would rely on them. */

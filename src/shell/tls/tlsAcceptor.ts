@@ -293,7 +293,7 @@ export class TlsAcceptor {
     try {
       const certificate = this.#trustedCertificate(socket);
       const links = chainOf(certificate);
-      checkKeyLengths(links);
+      checkKeyLengths(certificate, this.#trusted);
       if (certificate !== undefined && this.#checksNames()) {
         const expected = this.#expectedHosts?.();
         await checkPeerName(certificate, pending.address, this.#dnsLookup(), this.#namesOf, expected);
