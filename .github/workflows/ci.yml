@@ -38,6 +38,8 @@ jobs:
       - run: npm ci
       - run: npm test
       - run: npm test -- --only-slow
+        # PowerShell would remove the "--".
+        shell: bash
 
   checks:
     name: .ci/run ${{ inputs.checks || '1 2' }}
@@ -53,6 +55,10 @@ jobs:
         with:
           node-version: 24
           cache: npm
+      - name: Install actionlint
+        run: |
+          go install github.com/rhysd/actionlint/cmd/actionlint@v1.7.12
+          echo "$(go env GOPATH)/bin" >>"$GITHUB_PATH"
       - name: Run the checks
         env:
           CHECKS: ${{ inputs.checks || '1 2' }}

@@ -6,7 +6,7 @@ import { installed } from "../engines/kubernetesTools.ts";
 
 const cwd = fileURLToPath(new URL("../../.github/workflows", import.meta.url));
 
-installed(["actionlint=1.7.12"]);
+if (spawnSync("actionlint", ["-version"]).error !== undefined) installed(["actionlint=1.7.12"]);
 const files = readdirSync(cwd);
 const failed = files.filter(
   (file) => spawnSync("actionlint", [file], { cwd, stdio: "inherit" }).status !== 0,
