@@ -6,8 +6,8 @@ import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { fileURLToPath, pathToFileURL } from "node:url";
-import { setFlagsFromString } from "node:v8";
 import { Script } from "node:vm";
+import { setGcFlag } from "../dist/src/node/nodeInternals.js";
 import { canKeepCode, keepCode } from "./keepCode.mjs";
 
 const patienceMs = 30_000;
@@ -59,7 +59,7 @@ async function compile(folder) {
   script.runInThisContext()(createRequire(program), pathToFileURL(program).href);
   await useServer(port, "/later");
   // As a start finds them: V8 takes no code of other flags than its own (collectLater in src/shell/cli/serve.ts).
-  for (const kind of ["soft", "hard"]) setFlagsFromString(`--incremental-marking-${kind}-trigger=0`);
+  for (const kind of ["soft", "hard"]) setGcFlag(`incremental-marking-${kind}-trigger`, 0);
   keepCode(script, source, target);
 }
 

@@ -1,6 +1,6 @@
 // Runs the test files that runMocha.mjs names, one after the other, and tells it of each test. A file is over when it keeps
 // the process alive no more: then only the channel to runMocha.mjs is left.
-import { ChildProcess } from "node:child_process";
+import { subscribe } from "node:diagnostics_channel";
 import { format } from "node:util";
 import Mocha from "mocha";
 import { loadOptions } from "mocha/lib/cli/options.cjs";
@@ -14,6 +14,12 @@ normalizeRunOptions(options);
 const { setTimeout, clearTimeout } = globalThis;
 const tell = (what, value) => process.send([what, value]);
 let mocha, atStart, closing;
+
+/** The child processes that are running. */
+const children = new Set();
+subscribe("child_process", ({ process: child }) => {
+  child.once("spawn", () => children.add(child)).once("exit", () => children.delete(child));
+});
 
 class Teller extends Base {
   #timeouts = new WeakMap();
@@ -65,7 +71,7 @@ async function run(file) {
 
 /** Names what keeps the process alive, and ends the programs among it. */
 function whatIsOpen() {
-  const programs = process._getActiveHandles().filter((handle) => handle instanceof ChildProcess);
+  const programs = [...children];
   for (const program of programs) program.kill("SIGKILL");
   const open = process.getActiveResourcesInfo();
   for (const name of atStart) if (open.includes(name)) open.splice(open.indexOf(name), 1);

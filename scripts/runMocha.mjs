@@ -3,7 +3,7 @@
 // worker than there are processors, because tests also wait.
 import { fork } from "node:child_process";
 import { once } from "node:events";
-import { readFileSync, statSync } from "node:fs";
+import { existsSync, readFileSync, statSync } from "node:fs";
 import { availableParallelism } from "node:os";
 import { dirname, join, relative } from "node:path";
 import { createInterface } from "node:readline";
@@ -21,20 +21,29 @@ const given = process.argv
 const options = loadOptions(given);
 const { _: paths, ignore = [], extension, grep, fgrep, jobs = availableParallelism() + 1 } = options;
 
+const usage =
+  "Usage: npm test -- [--only-slow] [file or directory]... [mocha option, such as --grep TITLE]...";
+
 function exitWithUsage(problem) {
-  const usage = "npm test -- [--only-slow] [file or directory]... [mocha option, such as --grep TITLE]...";
-  process.stderr.write(`${problem}\nUsage: ${usage}\n`);
+  process.stderr.write(`${problem}\n${usage}\n`);
   process.exit(2);
 }
 
 function toPattern(path) {
-  const stats = statSync(path, { throwIfNoEntry: false });
+  const stats = existsSync(path) ? statSync(path) : undefined;
   if (stats === undefined && !path.includes("*")) exitWithUsage(`${path} does not exist`);
   return stats?.isDirectory() === true ? join(path, "**", "*.test.ts") : path;
 }
 
-for (const flag of given.filter((argument) => argument.startsWith("--")))
+if (given.includes("-h") || given.includes("--help")) {
+  process.stdout.write(`${usage}\n`);
+  process.exit(0);
+}
+for (const flag of given.filter((argument) => argument.startsWith("-"))) {
   if (!isMochaFlag(flag.replace(/^--no-|=.*/g, ""))) exitWithUsage(`unknown option ${flag}`);
+  if (/^(?:-R|--reporter)/.test(flag)) exitWithUsage(`${flag} is not supported: the output format is fixed`);
+}
+if (!Number.isInteger(Number(jobs)) || jobs < 1) exitWithUsage("--jobs must be a positive integer");
 const spec = (paths.length > 0 ? paths : ["test"]).map(toPattern);
 // A search by title includes the slow tests.
 const omitted = paths.length > 0 || grep !== undefined || fgrep !== undefined ? [] : slowFiles;

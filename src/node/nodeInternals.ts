@@ -1,4 +1,4 @@
-// Every use of an undocumented interface of Node or V8, except for the Buffer methods in
+// The product's only uses of undocumented interfaces of Node or V8, except for the Buffer methods in
 // protocol/jute/strings.ts. No function here throws if its interface disappears.
 // test/unit/node/nodeInternals.test.ts checks each interface against the running Node.
 import { setFlagsFromString } from "node:v8";

@@ -51,8 +51,16 @@ describe("npm test", () => {
     expect(run(join(folder, "a.test.ts")).stdout).to.include("expected output");
   });
 
-  it("rejects a missing path and an unknown option", () => {
-    expect([run("test/typo").status, run("--only-slwo").status]).to.deep.equal([2, 2]);
+  it("rejects a missing path and an invalid option", () => {
+    for (const argument of [
+      "test/typo",
+      "package.json/x",
+      "--only-slwo",
+      "-Z",
+      "--jobs=0",
+      "--reporter=spec",
+    ])
+      expect(run(join(folder, "a.test.ts"), argument).status, argument).to.equal(2);
   });
 
   it("does not mistake an option's value for a directory", () => {
