@@ -21,5 +21,5 @@ export function listenHost(host: string): string | null {
 
 /** Whether only this machine can reach an address. An empty host is the loopback, see `listenHost`. */
 export function isLoopback(host: string): boolean {
-  return host === "" || host === "localhost" || host === "::1" || host === "[::1]" || host.startsWith("127.");
+  return ["", "localhost", "::1", "[::1]"].includes(host) || /^127(?:\.\d+){1,3}$/.test(host);
 }
