@@ -113,11 +113,11 @@ function hintFor(name: string): string {
 const SASL_PROVIDER = "org.apache.zookeeper.server.auth.SASLAuthenticationProvider";
 
 /** Values of ssl.clientAuth for Kafka's values of ssl.client.auth. */
-const CLIENT_AUTH: Readonly<Record<string, string | undefined>> = {
-  required: "need",
-  requested: "want",
-  none: "none",
-};
+const CLIENT_AUTH = new Map([
+  ["required", "need"],
+  ["requested", "want"],
+  ["none", "none"],
+]);
 
 /** Keys that only a Kafka broker has. */
 const BROKER_KEYS = new Set([
@@ -153,7 +153,7 @@ export function foreignAdvice(settings: Settings, name: string, value: string): 
   if (name === "requireClientAuthScheme") return loginAdvice(settings, value.toLowerCase());
   if (name === "jaasLoginRenew") return "tickets of Kerberos are renewed without it; remove it";
   if (name === "ssl.client.auth") {
-    const own = CLIENT_AUTH[value.toLowerCase()];
+    const own = CLIENT_AUTH.get(value.toLowerCase());
     return own === undefined ? undefined : `write ssl.clientAuth=${own}`;
   }
   if (BROKER_KEYS.has(name))

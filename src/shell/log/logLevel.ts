@@ -4,10 +4,14 @@ export const LOG_LEVELS = ["trace", "debug", "info", "warn", "error", "fatal", "
 export type LogLevel = (typeof LOG_LEVELS)[number];
 
 /** Names of the same levels in Java's logging libraries. */
-const OTHER_NAMES: Readonly<Record<string, LogLevel>> = { all: "trace", warning: "warn", off: "silent" };
+const OTHER_NAMES = new Map<string, LogLevel>([
+  ["all", "trace"],
+  ["warning", "warn"],
+  ["off", "silent"],
+]);
 
 /** Returns the log level of a name in any case, or undefined for an unknown name. */
 export function parseLogLevel(text: string): LogLevel | undefined {
   const lower = text.trim().toLowerCase();
-  return LOG_LEVELS.find((level) => level === lower) ?? OTHER_NAMES[lower];
+  return LOG_LEVELS.find((level) => level === lower) ?? OTHER_NAMES.get(lower);
 }

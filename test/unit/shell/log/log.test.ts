@@ -162,6 +162,7 @@ describe("parseLogLevel", () => {
     ["ALL", "trace"],
     ["off", "silent"],
     ["loud", undefined],
+    ["constructor", undefined],
   ] as const) {
     it(`${text} is ${String(level)}`, () => expect(parseLogLevel(text)).to.equal(level));
   }
