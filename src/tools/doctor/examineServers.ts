@@ -98,7 +98,8 @@ async function ask(form: ConnectionForm, server: string, isNamed: boolean): Prom
       await zk.close();
     }
   } catch (error) {
-    return { server, fault: errorText(error), members: null };
+    const hint = isNamed ? "" : " (no credentials were sent; to send them, add this server to --server)";
+    return { server, fault: errorText(error) + hint, members: null };
   }
 }
 

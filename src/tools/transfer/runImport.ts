@@ -36,7 +36,7 @@ export async function runImport(words: readonly string[]): Promise<ExitCode> {
   }
   const [file] = positionals;
   if (file === undefined) throw new ZabraError("name a file, as in zabra import znodes.jsonl");
-  refuseChroot(form);
+  refuseChroot(form, "leave it out, and use full paths in the file");
   const raisesMax = raisesOf(values["sequence-max"]);
   const signal = stopSignal();
   const wanted = await withProgress(`reading ${file}`, () => readLines(file));

@@ -65,12 +65,12 @@ function refuseTwice(given: readonly { readonly name: string; readonly value: st
 }
 
 /** Refuses a path in the connect string: the paths of these tools are those of the server. */
-export function refuseChroot({ server = "" }: ConnectionForm): void {
+export function refuseChroot({ server = "" }: ConnectionForm, advice?: string): void {
   const slash = server.indexOf("/");
   if (slash !== -1 && !server.includes("://"))
     throw new ZabraError(
       `--server ${server} has a path`,
-      `leave it out, and write --path ${shellWord(server.slice(slash))}`,
+      advice ?? `leave it out, and write --path ${shellWord(server.slice(slash))}`,
     );
 }
 

@@ -100,6 +100,12 @@ describe("zabra export and zabra import", function () {
     expect(imported.code).to.equal(0);
   });
 
+  it("reject a chroot with advice that the command supports", async () => {
+    const chroot = ["--server", `${server.connectString}/app`];
+    expect((await runTool("export", ...chroot)).stderr).to.include("write --path /app");
+    expect((await runTool("import", file, ...chroot)).stderr).to.include("use full paths in the file");
+  });
+
   it("read gzipped lines, also from standard input, and say if they are damaged", async () => {
     const packed = gzipSync('{"path":"/a","data":"x"}\n{"path":"/a/b","data":"y"}\n');
     writeFileSync(file, packed);
