@@ -285,10 +285,13 @@ export class ClientSession {
     // has passed, or after the first failure if there is no other server to try.
     const suspectsDataLoss = this.#isLongOutage || (this.#servers.length === 1 && this.#servers.isRoundOver);
     const server = this.#servers.take();
+    // An address may be a load balancer that still routes to a dead server. While the session can be saved,
+    // one attempt must not use up its whole timeout.
+    const attempts = Math.max(this.#servers.length, this.#id === 0n || this.#isLongOutage ? 1 : 3);
     const connection = new ServerConnection(
       this.world,
       server,
-      Math.max(welcomeMsMin, this.#options.sessionTimeoutMs / this.#servers.length),
+      Math.max(welcomeMsMin, this.#timeoutMs / attempts),
       {
         onEvent: (event, zxid) => this.#entrance.onEvent(event, zxid),
         onAnswer: (zxid, provenMs) => {
